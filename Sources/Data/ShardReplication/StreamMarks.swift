@@ -42,7 +42,7 @@ package struct StreamMarks: Sendable {
     }
 
     /// The time for the next mark: the clock's `time`, but later than the last mark, unless the
-    /// clock has been set back far.
+    /// clock has been set back by more than a minute.
     func time(notBefore time: Int64) -> Int64 {
         guard let last, !TimeMark.isSetback(from: last.time, to: time) else { return time }
         return max(time, min(last.time, .max - 1) + 1)

@@ -1,5 +1,5 @@
 // Removes expired keys that nobody asks for, as Redis' `activeExpireCycle` does. Each I/O thread
-// does this between its clients' commands, so more threads for writes are also more for expiry.
+// does this between its clients' commands, so expiry scales with the threads that write.
 
 package import EmberCluster
 package import Keyspace
@@ -11,15 +11,15 @@ package import Keyspace
 /// proportion to that turn. So no rate of writes outruns expiry, and clients that leave the thread
 /// idle never wait for more than a millisecond, however many keys expire at once.
 package struct ActiveExpiry {
-    /// Between two cycles while keys have expiry times: ten a second, as in Redis.
+    /// The time between two cycles while keys have expiry times: ten cycles a second, as in Redis.
     package static let interval = Duration.milliseconds(100)
-    /// The same while none has, so that an idle node uses almost no processor time.
+    /// The time between two cycles while no key has an expiry time, to keep an idle node's CPU low.
     package static let idleInterval = Duration.seconds(1)
-    /// Between two cycles while keys are overdue: enough for the thread to read its sockets.
+    /// The time between two cycles while keys are overdue: enough to read the thread's sockets.
     package static let pause = Duration.microseconds(100)
     /// The time of a cycle while expiry keeps up with the writes.
     package static let budgetMin = Duration.milliseconds(1)
-    /// Well below the time after which a thread counts as stuck.
+    /// The longest cycle. It is well below the time after which a thread counts as stuck.
     package static let budgetMax = Duration.milliseconds(250)
     /// Keys that are overdue by so many milliseconds give expiry as much time as the clients had.
     /// Lower: clients wait longer in a burst. Higher: more dead keys in memory.
@@ -40,7 +40,7 @@ package struct ActiveExpiry {
     /// has reported its offset to the leader.
     ///
     /// - Parameters:
-    ///   - gate: The thread's own, just brought up to date.
+    ///   - gate: The thread's own gate, just refreshed.
     ///   - now: Wall clock in Unix milliseconds.
     /// - Returns: The time until the next cycle.
     package mutating func runCycle(
@@ -52,7 +52,8 @@ package struct ActiveExpiry {
         guard let oldest = keyspace.nextExpiry() else { return Self.idleInterval }
         // Removals need room on the disk, as deletions do.
         guard oldest < now, gate.disk.admitsDeletions else { return Self.interval }
-        // Removals wait for the links as writes do. They poll more often, so they go on first.
+        // Removals wait for the replication links as writes do. Expiry polls more often than
+        // writers, so it resumes first.
         if gate.isThrottled {
             interruptedAt = since
             return Self.pause

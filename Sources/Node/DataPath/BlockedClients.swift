@@ -32,7 +32,7 @@ package struct BlockedClients<Client> {
     ///
     /// - Parameters:
     ///   - readsCopy: Whether the command only reads, and the client has said `READONLY`.
-    ///   - gate: The one that has admitted the command.
+    ///   - gate: The gate that has admitted the command.
     package mutating func add(
         _ client: Client, id: UInt64, in slot: HashSlot, readsCopy: Bool, _ gate: ServingGate
     ) {
@@ -44,9 +44,9 @@ package struct BlockedClients<Client> {
 
     package mutating func remove(id: UInt64) { entries[id] = nil }
 
-    /// The clients that must route their requests again, in the order of their ids. In an open slot
-    /// that is so at every check, because its rules change under the same routing. In a closed slot
-    /// only the request says whether it is a write.
+    /// The clients whose requests must be routed again, in the order of their ids. That includes
+    /// all clients in an open slot, whose rules change without a new routing, and all clients in a
+    /// closed slot, where only the request itself shows whether it is a write.
     package mutating func displaced(by gate: ServingGate) -> [Client] {
         lease = gate.replyLease ?? lease
         let displaced = entries.filter { !Self.mayStay($0.value, gate) }
@@ -58,7 +58,8 @@ package struct BlockedClients<Client> {
         else { return false }
         switch gate.admit(ServingGate.Request(.slot(entry.slot), readsCopies: entry.readsCopy)) {
         case .serve, .readCopy: return true
-        // Nothing is written while a handover is decided. If it is given up, the order still holds.
+        // Keep waiting during a handover: nothing is written meanwhile, and the clients keep their
+        // order if the handover is given up.
         case .wait: return gate.routing.isOwnedHere(entry.slot) || gate.routing.isPaused(entry.slot)
         case .openSlot, .serveWithoutLease, .refuse: return false
         }

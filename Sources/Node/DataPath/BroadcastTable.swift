@@ -3,7 +3,8 @@ import Keyspace
 
 /// The prefixes of the clients that track with `BCAST`, and the keys that have changed under them.
 struct BroadcastTable: Sendable {
-    /// Maximum number of prefixes of all clients together. A new one moves those behind it.
+    /// Maximum number of prefixes of all clients together. Inserting into their sorted array is
+    /// O(n).
     private static let subscriptionLimit = 1 << 16
 
     private struct Prefix {
@@ -13,30 +14,32 @@ struct BroadcastTable: Sendable {
 
     private struct Change {
         let key: [UInt8]
-        /// 0 unless one client has made all changes of the key.
+        /// The client that has made all changes of the key; otherwise 0.
         var author: UInt64
 
         var cost: Int { InvalidationList.cost(ofKey: key.count) }
     }
 
-    /// In the order of their bytes.
+    /// The subscribed prefixes, sorted bytewise.
     private var prefixes: [Prefix] = []
     private var subscriptionCount = 0
-    /// By the position of the prefix. They are taken before the prefixes change.
+    /// The changed keys, by index in ``prefixes``. They are sent before that array changes.
     private var changes: [Int: [Change]] = [:]
     /// The cost of the changes.
     private var cost = 0
 
-    /// If so, further changes are not noted, and all clients drop everything.
+    /// Whether the changes exceed the cost limit. Further changes are then not recorded, and all
+    /// clients drop their whole cache.
     private var hasOverflowed: Bool { cost > InvalidationList.costLimit }
 
     var count: Int { prefixes.count }
 
     func hasRoom(for count: Int) -> Bool { subscriptionCount + count <= Self.subscriptionLimit }
 
-    /// Each prefix of the table moves at most once, however many are added.
+    /// Subscribes a client to prefixes. Each existing prefix moves at most once in the array,
+    /// however many are added.
     ///
-    /// - Parameter added: All different.
+    /// - Parameter added: The new prefixes, without duplicates.
     mutating func add(_ client: UInt64, to added: [[UInt8]]) {
         var new: [(position: Int, prefix: Prefix)] = []
         for bytes in added.sorted(by: { $0.sortsBefore($1) }) {
@@ -58,7 +61,7 @@ struct BroadcastTable: Sendable {
         subscriptionCount += added.count
     }
 
-    /// The client must have these prefixes.
+    /// Unsubscribes a client from prefixes, all of which it must have.
     mutating func remove(_ client: UInt64, from removed: [[UInt8]]) {
         var hasUnused = false
         for bytes in removed {
@@ -70,7 +73,8 @@ struct BroadcastTable: Sendable {
         subscriptionCount -= removed.count
     }
 
-    /// Each byte of the key narrows the range of prefixes. One that ends there is the first of it.
+    /// Records a changed key under every prefix that it matches. Each byte of the key narrows the
+    /// range of sorted prefixes, and a prefix that ends at that byte is the first of the range.
     mutating func noteChange(of key: UnsafeRawBufferPointer, by author: UInt64) {
         var candidates = prefixes[...]
         var change: Change?
@@ -118,7 +122,7 @@ struct BroadcastTable: Sendable {
         }
     }
 
-    /// Each key once, in the order of their bytes.
+    /// Sorts changes by key, and merges those of the same key.
     private static func merge(_ changes: [Change]) -> [Change] {
         var merged: [Change] = []
         for change in changes.sorted(by: { $0.key.sortsBefore($1.key) }) {

@@ -9,8 +9,7 @@ package import EmberCluster
 package import Keyspace
 package import RESPCodec
 
-/// The state that a client's commands have left for its later commands. Most clients never have a
-/// session.
+/// A client's open transaction and watched keys. Most clients never need a session.
 ///
 /// Owner: the connection.
 package final class ClientSession {
@@ -22,7 +21,7 @@ package final class ClientSession {
     /// Memory of one watch without its key.
     private static let watchByteCount = 128
 
-    /// Nil outside of `MULTI` and `EXEC`.
+    /// The queued commands; nil outside of `MULTI` and `EXEC`.
     package private(set) var transaction: Transaction?
     private var watched = Watches()
     /// Set when a watched key is known to have changed, so that nobody checks all keys again.
@@ -62,7 +61,7 @@ package final class ClientSession {
         var request = ServingGate.Request(
             id, frame, at: route, readsCopies: thread.readsCopies, in: thread.database)
         request.author = thread.author
-        // Only `EXEC` needs room.
+        // Queueing writes nothing, so only `EXEC` needs room on the disk and the links.
         request.write = nil
         let isAdmitted = admit(request, thread, into: &reply) {
             OpenSlotRequest(spec, frame, by: $0, thread.asking)
@@ -77,8 +76,8 @@ package final class ClientSession {
         reply.simple("QUEUED")
         // A copy of the transaction in a variable would make `append` copy all its commands.
         guard let routing = transaction?.routing, transaction?.isAborted == false else { return }
-        // Redis keeps nothing after a watched key has changed. That shows only if the command would
-        // bring in another slot: `EXEC` then replies null, and not `CROSSSLOT`.
+        // Redis stops queueing commands once a watched key has changed. That is visible only if the
+        // command would add another slot: `EXEC` then replies null instead of `CROSSSLOT`.
         if route != .anywhere, routing != .anywhere, routing != .crossSlot, route != routing {
             isWatchBroken = isWatchBroken || Self.hasChanges(watched, thread)
             if isWatchBroken { return }
@@ -98,7 +97,7 @@ package final class ClientSession {
         abort()
     }
 
-    /// After an error between `MULTI` and `EXEC`.
+    /// Marks the transaction as failed after an error in queueing, so that `EXEC` refuses it.
     package func abort() { transaction?.abort() }
 
     /// `DISCARD` also ends the watches.
@@ -108,7 +107,7 @@ package final class ClientSession {
         reply.ok()
     }
 
-    /// An `EXEC` that is refused ends the transaction, too.
+    /// Refuses an `EXEC` for this reason, which also ends the transaction.
     package func refuseExec(
         because reason: String, _ thread: some CommandThread, into reply: inout ReplyWriter
     ) {
@@ -136,7 +135,7 @@ package final class ClientSession {
         if case .wait(let reason) = verdict { return thread.wait(for: reason) }
         if watched.areUndecided(at: thread.gate) { return thread.wait(for: .service) }
         if verdict.dependsOnKeys { thread.dependOnKeys() }
-        // The transaction is over, so its commands see none.
+        // Clear the session first, so that the queued commands do not run as if inside `MULTI`.
         let watched = exchange(&self.watched, with: Watches())
         self.transaction = nil
         let reason = execute(
@@ -148,7 +147,9 @@ package final class ClientSession {
         thread.wait(for: reason)
     }
 
-    /// - Returns: Nil unless nothing is written, and `EXEC` must be tried again.
+    /// Runs the transaction or writes its error.
+    ///
+    /// - Returns: The reason to wait if no reply was written and `EXEC` must be retried.
     private func execute(
         _ transaction: Transaction, by verdict: ServingGate.Verdict, watching watched: Watches,
         _ thread: some CommandThread, _ isOverdue: () -> Bool, into reply: inout ReplyWriter
@@ -181,7 +182,8 @@ package final class ClientSession {
         }
     }
 
-    /// False if the reply is written, or comes later.
+    /// Whether the queued commands should run. If not, the reply is written here, or comes later
+    /// for a change of slots.
     private func mayExecute(
         _ transaction: Transaction, watching watched: Watches, _ thread: some CommandThread,
         into reply: inout ReplyWriter
@@ -214,7 +216,8 @@ package final class ClientSession {
         return admission
     }
 
-    /// The part of the admission that needs the store.
+    /// The checks that need the store: whether the keys of an open slot are on this side, and
+    /// whether a replica has a complete copy.
     private static func admitKeys(
         of transaction: Transaction, by verdict: ServingGate.Verdict,
         in unit: borrowing KeyspaceUnit, _ thread: some CommandThread, _ reply: inout ReplyWriter
@@ -233,7 +236,7 @@ package final class ClientSession {
 
     // MARK: Watched keys
 
-    /// - Parameter byteLimit: Maximum memory of all watches of this client.
+    /// Executes `WATCH`. All watches of this client may take at most `byteLimit` bytes.
     package func watch(
         _ frame: CommandFrame, byteLimit: Int = watchByteLimit, _ thread: some CommandThread,
         into reply: inout ReplyWriter
@@ -330,33 +333,34 @@ package protocol CommandThread {
     var author: RequestAuthor { get }
     /// Set if `ASKING` came before the present command, or before its `MULTI`.
     var asking: Asking? { get }
-    /// The client's part in client-side caching, for its present command.
+    /// The client-side caching mode of the client's present command.
     var tracker: Tracker { get }
     /// See ``KeyspaceCall/flushReport``.
     var flushReport: Unmanaged<FlushReport>? { get }
-    /// Nil if this thread never has any.
+    /// The work to do when a script or transaction commits; nil if this thread never has any.
     var commitActions: CommitActions? { get }
     /// This thread, if its table has the commands that run scripts.
     var scriptThread: (any ScriptThread)? { get }
 
-    /// Takes back the `SELECT`s of a script that has ended, or of a transaction that is undone.
+    /// Restores the selected database after a script has ended, or a transaction is undone.
     func select(_ database: Database)
 
-    /// The present command has no reply yet, and is to be executed again.
+    /// Postpones the present command: it gets no reply now, and is executed again later.
     func wait(for reason: RequestWait)
 
-    /// The reply must wait for the lease, and for the effects written so far.
+    /// Marks the reply as depending on keys, so that it waits for the lease and for the effects
+    /// written so far.
     func dependOnKeys()
 
     /// Executes a command of a transaction that is not the keyspace's. No partition is locked then,
     /// unless its rule is ``TransactionRule/inUnit``.
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter)
 
-    /// A transaction has come to a command that ``executeOther(_:_:into:)`` gets later. Partitions
-    /// are locked during the call.
+    /// Called when a transaction postpones a command to its second pass, in which
+    /// ``executeOther(_:_:into:)`` runs it. Partitions are locked during the call.
     func didSkip(_ id: CommandID, _ frame: CommandFrame)
 
-    /// A command of a transaction has its reply. Partitions may be locked during the call.
+    /// Called when a command of a transaction has its reply. Partitions may be locked meanwhile.
     func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer)
 
     /// Why the client may no longer send a command that it has queued; nil if it may.

@@ -51,10 +51,10 @@ package struct HeldReplies<Reply> {
         entries.count == first + 1 ? oldest : nil
     }
 
-    /// Adds a reply behind all others.
+    /// Adds a reply after all others.
     ///
     /// - Parameters:
-    ///   - offset: Of the last effect that the reply depends on.
+    ///   - offset: The offset of the last effect that the reply depends on.
     ///   - isOfWrite: Whether it acknowledges a write.
     ///   - primarySince: ``RoutingSnapshot/primarySince`` when the first command of the reply was
     ///     executed.
@@ -85,7 +85,7 @@ package struct HeldReplies<Reply> {
         }
     }
 
-    /// Gives up all replies, in order: the process ends.
+    /// Removes and returns all replies, in order, when the process ends.
     package mutating func removeAll() -> [Reply] {
         defer {
             entries = []

@@ -1,7 +1,7 @@
 /// The invalidations of one batch of events.
 ///
-/// Their size is clients times keys, and all I/O threads wait while they are sent. So a client
-/// whose keys do not fit is told once to drop everything.
+/// Their total size is the number of clients times the number of keys, and all I/O threads wait
+/// while they are sent. So a client whose keys exceed the limits gets one flush message instead.
 struct InvalidationList: Sendable {
     /// Maximum cost of one invalidation. It is far below the limits of a subscriber.
     private static let messageCostLimit = 1 << 20
@@ -15,7 +15,7 @@ struct InvalidationList: Sendable {
     /// The cost of naming a key of this length to one client.
     static func cost(ofKey byteCount: Int) -> Int { byteCount + 32 }
 
-    /// - Parameter keys: It is called only if their cost fits.
+    /// Adds an invalidation, or a flush if its cost exceeds a limit. A flush does not call `keys`.
     mutating func add(for client: UInt64, cost added: Int, keys: () -> [[UInt8]]) {
         guard added <= Self.messageCostLimit, cost + added <= Self.costLimit else {
             return flush(client)

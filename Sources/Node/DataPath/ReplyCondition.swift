@@ -11,14 +11,14 @@ package struct ReplyCondition: Sendable {
         case awaitLease
     }
 
-    /// Of the last effect that the reply depends on.
+    /// The offset of the last effect that the reply depends on.
     package let offset: UInt64
     /// Whether it acknowledges a write.
     let isOfWrite: Bool
     /// When this node became primary, as of the execution.
     let primarySince: Revision
 
-    /// - Parameter gate: Brought up to date after `marks` were read.
+    /// Decides whether the reply may leave now. `gate` must be refreshed after `marks` were read.
     package func verdict(_ marks: ReleaseMarks, _ gate: ServingGate) -> Verdict {
         // Another node may have been primary in between, without this effect.
         guard primarySince == gate.routing.primarySince else { return .close }
@@ -38,14 +38,15 @@ package struct ReplyCondition: Sendable {
 package struct ReleaseMarks: Sendable {
     /// Effects up to here are safe.
     package var safe: UInt64
-    /// Replies to writes with later effects never leave: no replica in sync had them when the last
-    /// one was lost.
+    /// Replies to writes with effects after this offset never leave, because no in-sync replica had
+    /// those effects when the last such replica was lost.
     package var abandonedAfter: UInt64
     /// Replies that depend on effects up to here need no lease. This node hands its shard over when
     /// they have left, and its successor has these effects.
     package var handedOver: UInt64
-    /// Set while the disk takes nothing. Replies to reads need only the replicas then, which have
-    /// the effects up to here. Replies to writes that are not safe never leave.
+    /// While the disk is stalled, the offset up to which the replicas have the effects; otherwise
+    /// nil. Replies to reads then wait only for this offset, and those to unsafe writes never
+    /// leave.
     package var stalledRead: UInt64?
 
     package init(

@@ -1,5 +1,6 @@
-// "May this run here now?" has one answer for a command, a transaction, a script, a waiter and a
-// scan (see "One driver" in NodeDriver/DESIGN.md). The callers only carry the verdict out.
+// Decides whether a request may run on this node now. Commands, transactions, scripts, blocked
+// clients and scans all use these rules, and only carry out the verdict (see "One driver" in
+// NodeDriver/DESIGN.md).
 
 package import ClusterEngine
 @_spi(Mutants) package import EmberCluster
@@ -17,8 +18,9 @@ extension ServingGate {
         var touchesAllKeys = false
         /// Whether it asks about the whole selected database. `DBSIZE` does, and touches no keys.
         var spansDatabase = false
-        /// Whether it may write keys of any slot, as `FLUSHALL` does. It waits for every slot that
-        /// changes hands, because it could not remove keys that the other shard has by now.
+        /// Whether it may write keys of any slot, as `FLUSHALL` does. Such a request waits while
+        /// any slot changes owner, because it could not remove the keys that the target already
+        /// has.
         var writesAllKeys = false
         /// The only database that ``touchesAllKeys`` concerns; nil if there may be others.
         var database: Database?
@@ -63,7 +65,7 @@ extension ServingGate {
         ///
         /// - isDiskFull: The request is refused if it turns out to be for this node.
         case openSlot(OpenRoute, isDiskFull: Bool)
-        /// This node is a replica. Its store must have a whole copy, too.
+        /// This node is a replica and may answer the read, provided that its copy is complete.
         case readCopy
         /// The request touches no keys, or `cluster-allow-reads-when-down` is set. Another node may
         /// have become the primary, so the data may be old.
@@ -81,8 +83,9 @@ extension ServingGate {
             }
         }
 
-        /// Whether closed slots decide the answer. A redirect comes first, because the owner may
-        /// know that the slot is open again. A closed slot without an owner is about to get one.
+        /// Whether the refusal for a closed slot overrides this verdict. A redirect is not
+        /// overridden, because the owner may know that the slot has reopened. An unassigned slot
+        /// is, because a closed slot without an owner is about to get one.
         fileprivate var yieldsToClosure: Bool {
             switch self {
             case .serve, .openSlot, .readCopy, .serveWithoutLease, .refuse(.unassigned): true
@@ -91,7 +94,8 @@ extension ServingGate {
         }
     }
 
-    /// Decides by the routing, the lease and the disk of the last refresh. It locks nothing.
+    /// Decides what becomes of a request, from the routing, lease and disk space as of the last
+    /// refresh. It takes no lock.
     ///
     /// The verdict is ``Verdict/serve`` if ``isClear`` holds, the slot is owned here and not
     /// closed, and a write is below ``writeByteLimit``. The path of `GET` and `SET` tests that by
@@ -154,7 +158,7 @@ extension ServingGate {
 
     private func routeWithoutSlot(_ request: Request) -> Verdict {
         if mayRead {
-            // A spare has a lease too.
+            // A spare holds a lease too, so the lease alone does not prove that this is a primary.
             let needsKeys = request.touchesAllKeys || request.spansDatabase
             let isSecondary = standalone == .spare || standalone == .replica
             return needsKeys && isSecondary ? .refuse(.notPrimary) : .serve
@@ -162,7 +166,7 @@ extension ServingGate {
         guard request.touchesAllKeys || request.spansDatabase && lacksDatabases else {
             return request.hasScripts && mustWait ? .wait(.service) : .serveWithoutLease
         }
-        // As in Redis, a replica answers `SCAN` and its kin without `READONLY`.
+        // As in Redis, a replica answers `SCAN` and similar commands without `READONLY`.
         if !request.isWrite, routing.isReplica, !routing.isSealed { return .readCopy }
         if !request.isWrite, mayReadWhenDown { return .serveWithoutLease }
         if mustWait { return .wait(.service) }
@@ -177,7 +181,7 @@ extension ServingGate {
 
     // MARK: Refusals
 
-    /// Who serves a slot that this node does not serve, or why nobody does.
+    /// The refusal for a slot that this node does not serve: a redirect, or why nobody serves it.
     package func refusal(of slot: HashSlot) -> Refusal {
         if hasDatabases { return routing.isReplica && !isLoading ? .readOnly : outage }
         guard !isHeldBack else { return .down }
@@ -201,7 +205,8 @@ extension ServingGate {
 package enum RequestWait: Hashable, Sendable {
     /// The node expects a lease, a slot, or room in its memory or on its disk.
     case service
-    /// The links have too much to send, or their thread needs the keys of a slow script.
+    /// The replication links have too much to send, or the data thread needs the partition that a
+    /// slow script holds.
     case links
     /// `CLIENT PAUSE` holds the request back.
     case pause
@@ -235,7 +240,7 @@ extension ReplyWriter {
         case .down: error("CLUSTERDOWN The cluster is down")
         case .loading: error("LOADING Redis is loading the dataset in memory")
         case .readOnly: error("READONLY You can't write against a read only replica.")
-        // After this code, clients of Sentinel connect again.
+        // The code `READONLY` makes Sentinel clients reconnect and find the primary.
         case .notPrimary:
             error("READONLY This node is not an active primary; connect to the primary.")
         case .diskFull: refuseForFullDisk()

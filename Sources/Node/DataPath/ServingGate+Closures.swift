@@ -8,13 +8,13 @@ package import EmberCluster
 /// The sender of a request, which decides whether the request passes closed slots.
 package enum RequestAuthor: Hashable, Sendable {
     case client
-    /// An operation, on the data thread. It passes the slots that it has closed itself.
+    /// An operation on the data thread. It may access the slots that it has closed itself.
     case job(JobID)
-    /// A connection of an import. It passes the slots that an import has closed. One import runs at
-    /// a time, and it closes the connections of the former one before it writes.
+    /// A connection of an import. It may access slots that any import has closed, because only one
+    /// import runs at a time, and closes the connections of the former one before it writes.
     case keyImport
-    /// `MIGRATE` between the two shards of an open slot. It changes no key, and a restore of the
-    /// slot waits until all keys have moved.
+    /// `MIGRATE` between the two shards of an open slot. It may access all closed slots, because it
+    /// changes no key, and a restore of the slot waits until all keys have moved.
     case keyTransfer
 
     fileprivate func passes(_ route: ClosedRoute) -> Bool {
@@ -54,8 +54,8 @@ extension ServingGate {
 }
 
 extension Refusal {
-    /// Cluster clients repeat a command after `TRYAGAIN`. Clients of a standalone Redis do not know
-    /// that code, and repeat it after `LOADING`.
+    /// The error for a closed slot. Cluster clients retry after `TRYAGAIN`. Clients of a standalone
+    /// Redis do not know that code, but retry after `LOADING`.
     static func line(closedBy job: JobID, _ mode: SlotClosure.Mode, _ keyspace: KeyspaceKind)
         -> String
     {

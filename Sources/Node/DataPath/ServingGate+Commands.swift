@@ -8,7 +8,7 @@ extension ServingGate {
     /// Executes the command as the verdict allows, or writes why it is refused. The caller holds
     /// the reply if the verdict ``Verdict/dependsOnKeys``.
     ///
-    /// - Returns: Nil unless nothing is written, and the command must be tried again.
+    /// - Returns: The reason to wait if no reply was written and the command must be retried.
     package func execute(
         _ call: KeyspaceCall, by verdict: Verdict, asking: Asking?,
         in keyspace: EmbeddedKeyspace<some PartitionAccess>, into reply: inout ReplyWriter

@@ -30,7 +30,7 @@ enum WriteRoom: Hashable, Sendable {
 }
 
 extension ServingGate {
-    /// The effects that one unit of deletions may have on a full disk: some thousand keys.
+    /// The bytes of effects that one unit of deletions may have on a full disk: some thousand keys.
     private static let deletionByteLimit = 256 << 10
 
     func room(for write: WriteSize) -> WriteRoom {
@@ -39,8 +39,8 @@ extension ServingGate {
         return disk.isRewriting ? .afterRewrite : .exhausted
     }
 
-    /// ``KeyspaceCall/diskByteLimit`` for an admitted command. Without a lease a read must store
-    /// nothing, as `PFCOUNT` would.
+    /// The ``KeyspaceCall/diskByteLimit`` for an admitted command. It is 0 without a lease, because
+    /// some reads, such as `PFCOUNT`, would otherwise store something.
     package func diskByteLimit(for id: CommandID) -> Int {
         mayServe ? byteLimit(for: id.diskUse) : 0
     }

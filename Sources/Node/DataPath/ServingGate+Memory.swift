@@ -56,7 +56,7 @@ extension ServingGate {
         }
     }
 
-    /// Evicts for a limited time while the store is above its limit. The gate is just refreshed.
+    /// Evicts for a limited time while the store is above its limit. Refresh the gate first.
     ///
     /// - Parameter now: In Unix milliseconds.
     /// - Returns: Whether the thread should call this again as soon as its clients have had a turn.

@@ -9,7 +9,7 @@ package import RESPCodec
 /// What has become of a request whose keys, or whose need of memory, were checked.
 package enum Admission: Hashable, Sendable {
     case admitted
-    /// The reply says why.
+    /// The request is refused, and the error is written to the reply.
     case refused
     /// Nothing is written. The request must be tried again in a moment.
     case postponed
@@ -56,8 +56,8 @@ extension ServingGate {
     }
 }
 
-/// A client's `ASKING`. It does not count for a slot that opens later: the key that the client was
-/// sent after may be at the source again by then.
+/// A client's `ASKING`. It is not valid for a slot that opens later, because the key for which the
+/// client was redirected may be back at the source by then.
 package struct Asking: Sendable {
     fileprivate let lastOpening: Revision
 

@@ -7,8 +7,8 @@ import EmberCluster
 package import Keyspace
 
 extension ServingGate {
-    /// Shows keys until the page is full, or until this node cannot go on. `body` runs while a
-    /// partition is held.
+    /// Calls `body` with keys until the page is full, or until this node does not serve the next
+    /// slot. A partition is locked while `body` runs.
     package func scan(
         _ scan: inout KeyScan, in keyspace: some InspectedKeyspace, _ body: (ScannedKey) -> Void
     ) -> ScanStop {

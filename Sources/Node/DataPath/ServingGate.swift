@@ -11,11 +11,11 @@ package struct ServingGate {
     /// commands or one large one: about a tenth of a millisecond.
     private static let refreshInterval = 16 << 10
 
-    /// As of the last refresh, like all other properties.
+    /// The routing as of the last refresh. All other properties are from that refresh too.
     package private(set) var routing: RoutingSnapshot
     /// No routing has generation 0, so the first refresh loads the topology.
     private var generation: UInt64 = 0
-    /// The name of this thread among those that follow the topology.
+    /// This thread's id in ``TopologyReaders``; nil if it does not report there.
     private var reader: TopologyReaders.ID?
     private var term = ServingTerm(leaseDeadline: .zero, waitDeadline: .zero)
     /// The time of the last refresh, on the lease clock.
@@ -25,12 +25,12 @@ package struct ServingGate {
     /// Whether this node will soon have a lease, or know who has it. Commands wait for that and are
     /// not refused.
     package private(set) var mustWait = false
-    /// Nil in the keyspace `slots`.
+    /// The role that clients see in the keyspace `databases`; nil in the keyspace `slots`.
     package private(set) var standalone: StandaloneRole?
     /// Whether the keyspace is `databases`. With a getter in place of this stored property, each
     /// command would copy the gate.
     package private(set) var hasDatabases = false
-    /// Whether this node serves nothing because others do not serve their slots.
+    /// Whether this node serves nothing, because full coverage is required and some slots are down.
     private(set) var isHeldBack = false
     /// The writes that the disk has room for.
     package private(set) var disk = DiskAdmission.unlimited
@@ -47,7 +47,7 @@ package struct ServingGate {
     /// Whether writes wait, because links have too much to send or the disk needs a rewrite first.
     /// They are not refused.
     package private(set) var isThrottled = false
-    /// Whether every command for these slots is executed at once.
+    /// Whether commands for owned slots run at once: the node may serve, and is not throttled.
     package private(set) var isClear = false
     /// Number of request and reply bytes in the batch at which the thread refreshes the gate. A
     /// command that may have taken long sets it to 0.
@@ -60,7 +60,7 @@ package struct ServingGate {
         routing = serving.routing
     }
 
-    /// A gate for one moment, for a thread that does not make the store follow the topology.
+    /// Creates a gate that is refreshed once, without applying the topology to the store.
     package init(_ serving: ServingState, at now: Instant) {
         self.init(serving)
         refresh(serving, clock: { now }, follow: { _, _ in })
@@ -94,15 +94,15 @@ package struct ServingGate {
         }
     }
 
-    /// The usual case of ``refresh(_:at:clock:follow:)``.
+    /// The fast path of ``refresh(_:at:clock:follow:)``, for an unchanged routing.
     ///
     /// - Returns: False if the routing has changed. Only the clock is up to date then.
     package mutating func refreshLease(
         _ serving: ServingState, at progress: Int, clock: () -> Instant
     ) -> Bool {
         refreshedAt = clock()
-        // A lease that grows is published after the routing that it belongs to. If the routing has
-        // moved since it was read, the lease may be that of the next one.
+        // An extended lease is published after the routing that it belongs to. So if the routing
+        // has changed since this gate read it, the lease may belong to the new routing.
         let latest = serving.servingTerm
         guard serving.routingGeneration == generation else { return false }
         term = latest
@@ -145,12 +145,13 @@ package struct ServingGate {
         return ReplyLease(until: term.leaseDeadline, primarySince: routing.primarySince)
     }
 
-    /// Whether commands for some slots wait, because these change hands or a key leaves them.
+    /// Whether commands for some slots wait, because the slots change owner or `MIGRATE` sends a
+    /// key.
     package var hasPausedSlots: Bool {
         mayRead && (routing.hasPausedSlots || !routing.claimed.isEmpty)
     }
 
-    /// Whether keys of a slot that this node holds may be taken out of it.
+    /// Whether `MIGRATE` may remove keys from a slot that it has put on hold.
     package func admitsRemoval(from slot: HashSlot) -> Bool { mayServe && routing.isHeld(slot) }
 
     /// Whether the slot's sharded channels are here: this node's shard owns the slot. In the

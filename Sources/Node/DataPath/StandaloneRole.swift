@@ -7,7 +7,7 @@ package import EmberCluster
 
 /// The role that a node's clients see in the keyspace `databases`.
 ///
-/// Where one is optional, nil stands for the keyspace `slots`.
+/// An optional role is nil in the keyspace `slots`.
 package enum StandaloneRole: Hashable, Sendable {
     /// The primary, with its lease.
     case primary
@@ -15,9 +15,9 @@ package enum StandaloneRole: Hashable, Sendable {
     case pausedPrimary
     /// The primary by the log as this node has it, but without a lease. There may be a successor.
     case fencedPrimary
-    /// It serves reads.
+    /// A replica, which serves reads.
     case replica
-    /// It serves no keys. A node that has not applied its log yet has this role too.
+    /// A node that serves no keys. A node that has not applied its log yet has this role too.
     case spare
 
     init?(_ routing: RoutingSnapshot, holdsLease: Bool, mustWait: Bool) {
@@ -48,30 +48,33 @@ package enum StandaloneRole: Hashable, Sendable {
 
 /// Decides which connections a change of the ``StandaloneRole`` has left at the wrong node.
 ///
-/// A node closes its clients when its role ends, but other nodes may name it for a moment longer.
-/// Many clients check no role, and would get `READONLY` until their application restarts.
+/// A node closes its clients when its role ends, but other nodes may name it as the primary for a
+/// moment longer, so clients reconnect to it. Many clients never check the role, and would get
+/// `READONLY` until their application restarts.
 package struct RoleHistory: Sendable {
     /// How long a new replica may be taken for the primary, unless leases are longer.
     private static let confusionTimeMin = Duration.seconds(10)
 
     package private(set) var current: StandaloneRole?
     private var changedAt: Instant?
-    /// A node that wakes from a freeze may name this one, however long ago it was replaced.
+    /// Whether this node was ever the primary. A node that wakes from a freeze may still name it as
+    /// the primary, however long ago it was replaced.
     private var wasPrimary = false
 
     package init() {}
 
-    /// - Returns: The former role.
+    /// Records a new role, and returns the former one.
     package mutating func change(to role: StandaloneRole?, at now: Instant) -> StandaloneRole? {
         if current != nil { changedAt = now }
         if role?.isPrimary == true { wasPrimary = true }
         return exchange(&current, with: role)
     }
 
-    /// Whether a connection is closed after a refusal. One made to a node that has always been a
-    /// replica stays, as in Redis, because some clients try a write to find out the role.
+    /// Whether a connection is closed after a refusal. A connection to a node that has always been
+    /// a replica stays open, as in Redis, because some clients try a write to find out the role.
     ///
-    /// - Parameter lease: A node that is cut off names the old primary for about two leases.
+    /// - Parameter lease: The duration of a lease. A node that is cut off names the old primary for
+    ///   about twice that time.
     package func closesRefusedClient(connectedAt: Instant, lease: Duration) -> Bool {
         switch current {
         case .primary, .pausedPrimary: return false

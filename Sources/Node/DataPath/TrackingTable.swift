@@ -1,8 +1,8 @@
 // Client-side caching (Redis documentation, "Client-side caching reference"). The table learns from
-// the events of the store which clients may have a key, and says who must drop what.
+// the store's events which clients may have cached a key, and computes their invalidations.
 //
-// An invalidation too many costs a client one read. A missing one leaves it with old data. So the
-// table invalidates a key whenever it cannot keep it or follow it.
+// A needless invalidation costs a client one read, but a missing one leaves it with stale data. So
+// the table invalidates a key whenever it has no room for the key, or cannot see its changes.
 
 import EmberCluster
 package import Keyspace
@@ -10,7 +10,7 @@ package import Keyspace
 /// Tells one client to drop keys from its cache.
 package struct Invalidation: Hashable, Sendable {
     package let client: UInt64
-    /// Nil for all keys.
+    /// The keys to drop; nil for all keys.
     package let keys: [[UInt8]]?
 
     package init(_ client: UInt64, _ keys: [[UInt8]]?) {
@@ -36,7 +36,7 @@ package struct TrackingTable: Sendable {
     private struct Entry {
         let id: TrackedKey
         let key: [UInt8]
-        /// Ascending. Clients that have left stay until the key changes.
+        /// The clients that have read the key, sorted. Those that have left stay until it changes.
         var readers: [UInt64]
 
         var byteCount: Int { TrackingTable.entryByteCount + key.count + 8 * readers.count }
@@ -159,7 +159,8 @@ package struct TrackingTable: Sendable {
         }
     }
 
-    /// The table does not know the keys of clients with `BCAST`, so these drop all.
+    /// Invalidates all keys of these slots. Clients with `BCAST` drop their whole cache, because
+    /// the table does not know their keys.
     private mutating func invalidate(_ slots: Set<HashSlot>) {
         if slots.contains(where: { slotCounts[$0] != nil }) {
             for position in entries.indices.reversed()

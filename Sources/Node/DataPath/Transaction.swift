@@ -20,20 +20,21 @@ package struct Transaction {
     private var bytes: [UInt8] = []
     /// Set after an error. Nothing is kept any more, and `EXEC` refuses.
     package private(set) var isAborted = false
-    /// Whether `EXEC` was undone for another thread. That happens once at most, so that it ends.
+    /// Whether `EXEC` was undone once to let another thread run. That is allowed only once, so that
+    /// the transaction finishes.
     var hasGivenWay = false
     /// Where the keys of all kept commands are, unless ``maySelect`` holds.
     package private(set) var routing = KeyRouting.anywhere
     /// Whether a command may select another database. Only `EXEC` finds out where the keys are.
     var maySelect = false
-    /// Whether a command is `SELECT`. That of a script counts only for the script.
+    /// Whether a queued command is `SELECT`. A `SELECT` in a script affects only that script.
     private var hasSelect = false
     /// Whether a command reads or writes keys without naming them, as `FLUSHALL` does.
     private var touchesAllKeys = false
     private var spansDatabase = false
     /// Whether a command may change keys.
     package private(set) var hasWrites = false
-    /// The most that one of its writes asks of the disk.
+    /// The most demanding kind of disk use among the writes.
     private var diskUse = DiskUse.deletes
     private var flushes = false
     /// Whether a command may write keys of slots that it does not name.
@@ -48,11 +49,13 @@ package struct Transaction {
     }
     /// Whether its fast commands alone can take seconds, so that the time limit holds for them too.
     var isHuge: Bool { ranges.count > 1 << 21 || searchCount > 1 << 16 || trimCount > 16 }
-    /// The arguments of commands on other values than strings. Each may search a packed value.
+    /// The number of arguments of commands on non-string values. Each may cause a linear search of
+    /// a packed value.
     private var searchCount = 0
-    /// The `XADD`s with options. Each may trim a whole stream, and `COPY` makes those cheaply.
+    /// The number of `XADD`s with options. Each may trim a whole stream, and `COPY` lets a client
+    /// create large streams cheaply.
     private var trimCount = 0
-    /// Bytes of the compressed values that the commands restore.
+    /// The uncompressed size of the compressed values that the commands restore.
     private(set) var uncompressedByteCount = 0
 
     /// Whether a command runs a script.
@@ -66,9 +69,10 @@ package struct Transaction {
 
     /// Number of commands that visit every slot, and that `EXEC` cannot leave out.
     private var costlyCount = 0
-    /// Each of them takes up to some milliseconds.
+    /// The limit for ``costlyCount``. Each such command takes up to some milliseconds.
     private static let costlyLimit = 128
-    /// Each command takes time and gets a reply, also when it is refused for lack of either.
+    /// The maximum number of commands. A limit is needed because even a command that is skipped for
+    /// lack of time or reply space costs some of both.
     private static let commandLimit = 1 << 20
 
     /// Number of queued commands.
@@ -168,13 +172,13 @@ package struct Transaction {
         spansSlots = spansSlots || id.isExecutedByKeyspace && !id.isKeyed
     }
 
-    /// The last command runs a script.
+    /// Records that the last queued command runs a script with these traits.
     mutating func noteScript(_ traits: ScriptTraits) {
         hasScripts = true
         if traits.mayWrite { mayExceedBudget = true }
         if traits.has(.allowCrossSlotKeys) { hasCrossSlotScripts = true }
         guard traits.mayWrite else { return }
-        // The disk judges the writes of a script one by one.
+        // `diskUse` stays as it is, because a script's writes are checked one by one as it runs.
         hasWrites = true
     }
 

@@ -1,7 +1,7 @@
-// `EXEC` in two passes. The commands on keys run first, under the locks of their partitions. The
-// commands of the server run after the locks are released, and their replies are put in between. So
-// none of them can wait for a lock that its own thread holds, or keep others from their keys.
-// Scripts belong to the first pass.
+// `EXEC` runs in two passes. Commands on keys and scripts run first, under the locks of their
+// partitions. The server's commands run after the locks are released, and their replies are
+// inserted in the right order. So a server command never waits for a lock that its own thread
+// holds, and never keeps other clients from their keys.
 
 import EmberCluster
 import Keyspace
@@ -13,14 +13,14 @@ import RESPCodec
 /// is over. The writes are executed all or none: if the budget refuses one, the others are undone.
 struct TransactionRun {
     private let transaction: Transaction
-    /// Of the writer before the transaction.
+    /// The protocol version and the size limit of the reply writer before the transaction.
     private let version: RESPVersion
     private let byteLimit: Int
     /// Where the replies of the server's commands belong, as positions in the writer.
     private var gaps: [Int] = []
     /// For each gap, the end of the messages that scripts have published before it.
     private var messageEnds: [Int] = []
-    /// Nil if no write can be refused.
+    /// Undoes the writes if one of them is refused; nil if no write can be refused.
     private var savepoint: Savepoint?
     /// All commands see this time, in Unix milliseconds.
     private var now: Int64 = 0
@@ -33,7 +33,7 @@ struct TransactionRun {
         byteLimit = reply.byteLimit
     }
 
-    /// Makes room in the memory for the scripts. Each of them decides what a lack of it means.
+    /// Frees memory for the scripts. If memory stays short, each script decides whether it can run.
     ///
     /// - Returns: False if the transaction must wait for eviction.
     mutating func admitScripts(_ thread: some CommandThread) -> Bool {
@@ -44,7 +44,10 @@ struct TransactionRun {
         return admission != .postponed
     }
 
-    /// - Returns: False if a slow script has given way. All is undone then, and must run again.
+    /// The first pass: executes the commands on keys and the scripts.
+    ///
+    /// - Returns: False if a slow script was undone to let another thread run. The whole
+    ///   transaction is then undone, and must run again.
     mutating func executeOnKeys(
         in unit: borrowing KeyspaceUnit, _ thread: some CommandThread, isOverdue: () -> Bool,
         into reply: inout ReplyWriter
@@ -101,7 +104,9 @@ struct TransactionRun {
         gaps.append(reply.count)
     }
 
-    /// - Returns: False if the transaction cannot have this write. Its reply is the error then.
+    /// Executes one command of the first pass.
+    ///
+    /// - Returns: False if the transaction must be aborted. The command's reply is the reason.
     private mutating func execute(
         _ id: CommandID, _ frame: CommandFrame, in unit: borrowing KeyspaceUnit,
         _ gate: ServingGate, _ thread: some CommandThread, _ isOverdue: () -> Bool,
@@ -149,7 +154,8 @@ struct TransactionRun {
         return false
     }
 
-    /// Returns the error if the client would not get the replies, and with them what was removed.
+    /// Returns an error if the replies do not fit. The writes must then be undone, because the
+    /// client would never see the values that they removed.
     private static func refusalOfReplies(_ reply: inout ReplyWriter) -> [UInt8]? {
         guard !reply.admitsRemoval() else { return nil }
         let mark = reply.count
@@ -157,8 +163,7 @@ struct TransactionRun {
         return Array(reply.bytes[mark...])
     }
 
-    /// Takes writes, messages, replies and `SELECT`s back. The other commands of the server are not
-    /// executed.
+    /// Undoes writes, messages, replies and `SELECT`s. The server's commands are then not executed.
     private mutating func undo(
         in unit: borrowing KeyspaceUnit, _ thread: some CommandThread,
         selecting database: Database?, since start: Int, _ reply: inout ReplyWriter
@@ -204,8 +209,8 @@ struct TransactionRun {
         id.isExecutedByKeyspace || thread.commands[id].inTransaction == .inUnit
     }
 
-    /// Writes an error and returns false if the client has lost its right to the command, or
-    /// the transaction cannot afford it any more.
+    /// Writes an error and returns false if the client has lost its permission for the command, or
+    /// if the transaction has exceeded its limit of time or reply size.
     private func admits(
         _ id: CommandID, _ frame: CommandFrame, _ thread: some CommandThread,
         _ isOverdue: () -> Bool, into reply: inout ReplyWriter
@@ -234,7 +239,7 @@ struct TransactionRun {
     private static func checkSize(of id: CommandID, since mark: Int, _ reply: inout ReplyWriter) {
         guard reply.hasOverflowed else { return }
         reply.replaceOverflow(since: mark, isOfWrite: id.isWrite)
-        // Otherwise each further command could fill the room again.
+        // Leave no room, or each further command could fill the buffer up to the limit again.
         reply.byteLimit = 0
     }
 }

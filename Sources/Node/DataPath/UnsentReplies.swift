@@ -1,7 +1,7 @@
 import ClusterEngine
 @_spi(Mutants) package import EmberCluster
 
-/// What the replies of one connection depend on, while they are written and not sent.
+/// What the replies of one connection depend on, while they are composed but not yet sent.
 ///
 /// ``release(after:isCommitted:clock:refreshedGate:)`` is the last check of every reply, also of
 /// one that has waited in ``HeldReplies`` (see "One driver" in NodeDriver/DESIGN.md). A reply that
@@ -12,16 +12,16 @@ package struct UnsentReplies {
         case send
         /// The lease has lapsed, and this node expects a new one. The caller asks again later.
         case awaitLease
-        /// They must never leave, so their connection is closed. An error would make the client
-        /// repeat a write that may have happened.
+        /// The replies must never be sent, so their connection is closed. An error would make the
+        /// client repeat a write that may have happened.
         case close
     }
 
-    /// The lease under which the first of them was composed; nil if they depend on no key.
+    /// The lease under which the first reply was composed; nil if no reply depends on keys.
     package var lease: ReplyLease?
-    /// Whether one of them acknowledges a write.
+    /// Whether one of the replies acknowledges a write.
     package var acknowledgesWrite: Bool
-    /// The end of the stream when the last of them was composed.
+    /// The end of the stream when the last reply was composed.
     package var offset: UInt64
 
     package init(lease: ReplyLease? = nil, acknowledgesWrite: Bool = false, offset: UInt64 = 0) {

@@ -8,7 +8,7 @@ import RESPCodec
 /// The store sees only the writes of this node. So a key also counts as changed if another node may
 /// have served it since the watch began.
 struct Watches {
-    /// It changes when a slot gets another shard, or its shard another primary.
+    /// Identifies who serves a slot. It changes when the slot moves, or its shard fails over.
     private struct Tenure: Equatable {
         let cluster: ClusterID
         let generation: Revision
@@ -22,7 +22,7 @@ struct Watches {
     }
 
     private(set) var keys: [WatchedKey] = []
-    /// One for each key, as of its `WATCH`.
+    /// The tenure of each key's slot at the time of its `WATCH`.
     private var tenures: [Tenure] = []
     /// Memory of the watches. The session counts it.
     var byteCount = 0
@@ -42,7 +42,7 @@ struct Watches {
         }
     }
 
-    /// The unit must have been made with ``keys``.
+    /// Whether no watched key has changed. The unit must have been created with ``keys``.
     func areUnchanged(in unit: borrowing KeyspaceUnit, _ thread: some CommandThread) -> Bool {
         let gate = thread.gate
         let now = thread.wallMilliseconds

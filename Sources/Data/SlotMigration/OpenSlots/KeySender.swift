@@ -388,7 +388,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         actions.append(.finish(queued.ticket, queued.outcome))
     }
 
-    /// Reports whether keys are left, and finishes a migration. No client can create a key here.
+    /// Answers drain queries and finishes a migration. No client can add a key to an empty slot.
     private func drain(isLinked: Bool, at now: Instant) {
         if hasKeys {
             report(.hasKeys)
@@ -414,8 +414,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         requests.append(.fetch(wanted))
     }
 
-    /// Stores and pins keys that the target has sent back. Returns false if one could not be
-    /// stored.
+    /// Stores and pins keys that the target has sent back. Returns whether all were stored.
     private func restore(
         _ dumps: [DumpedKey], answering wanted: ArraySlice<[UInt8]>, at now: Instant
     ) -> Bool {

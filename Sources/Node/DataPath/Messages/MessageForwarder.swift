@@ -1,6 +1,6 @@
 @_spi(Mutants) import EmberCluster
 
-/// The outcome of a message for the other nodes.
+/// What has become of a published message on its way to the other nodes.
 package enum Forwarding: Comparable, Sendable {
     case unwanted
     case queued
@@ -22,7 +22,8 @@ struct MessageForwarder: Sendable {
         var queue = FrameQueue()
         /// The last mark, until it is echoed.
         var mark: UInt64?
-        /// The last message that matched. Several topics of one node may match the same.
+        /// The serial number of the last queued message, so that a message that matches several of
+        /// the node's topics is sent only once.
         var lastMessage = 0
     }
 
@@ -40,7 +41,7 @@ struct MessageForwarder: Sendable {
     private var wanted = TopicTable<[Int]>()
     private var lastLink = 0
     private var lastMessage = 0
-    /// Links that have ended here, and that are still open.
+    /// Links that have been given up, and whose connections the next poll closes.
     private var closing: [Int] = []
     private(set) var totals = MessageTotals()
 
@@ -57,7 +58,7 @@ struct MessageForwarder: Sendable {
         }
     }
 
-    /// A node opens a new link only when it has given up its former one.
+    /// Accepts a member's link, and closes its former link, which that node has given up.
     mutating func accept(from node: NodeID) -> Int? {
         guard let member = members[node] else { return nil }
         if let former = links.first(where: { $0.value.node == node })?.key { close(former) }
@@ -79,7 +80,7 @@ struct MessageForwarder: Sendable {
     mutating func closed(_ number: Int) {
         guard let link = links.removeValue(forKey: number) else { return }
         totals.queuedBytes -= link.queue.byteCount
-        // The order of the table decides nothing that another node could see.
+        // The set's order is random. That is safe, because no other node sees the table's order.
         for topic in link.topics { wanted.removeMember(of: topic) { $0 == number } }
     }
 
@@ -93,7 +94,8 @@ struct MessageForwarder: Sendable {
                 outcome = max(outcome, own)
             }
         }
-        // Costly patterns of one node must not keep messages from the patterns of the others.
+        // If the budget runs out, send the message to every node that has patterns. Otherwise one
+        // node's costly patterns could keep messages from the subscribers of the others.
         if !wanted.forEachMatch(of: message, within: &budget, { send(on: $0.value) }) {
             send(on: links.compactMap { $0.value.patternCount > 0 ? $0.key : nil }.sorted())
         }
@@ -132,7 +134,7 @@ struct MessageForwarder: Sendable {
         closed(number)
     }
 
-    /// - Returns: False if no correct node sends this frame.
+    /// Applies a frame from a subscribers' node. Returns false if it violates the protocol.
     private mutating func apply(_ frame: MessageFrame, to link: inout Link, _ number: Int) -> Bool {
         switch frame {
         case .subscribe(let topic):

@@ -126,7 +126,7 @@ struct FrameQueue: Sendable {
         byteCount += chunks[last].count
     }
 
-    /// The queue must not be empty.
+    /// Removes and returns the oldest chunk. The queue must not be empty.
     mutating func takeChunk() -> [UInt8] {
         byteCount -= chunks[0].count
         return chunks.removeFirst()

@@ -10,7 +10,7 @@ package import EmberCluster
 
 /// Another member of the cluster.
 package struct MessagePeer: Equatable, Sendable {
-    /// As gossip sees it.
+    /// The member's health according to gossip.
     package enum Health: Sendable {
         case alive
         case suspect
@@ -31,28 +31,28 @@ package struct MessagePeer: Equatable, Sendable {
 
 /// A connection that carries topics in one direction, and messages in the other.
 package enum MessageLink: Hashable, Sendable {
-    /// This node has opened it, and gets messages.
+    /// This node has opened the link, and receives messages on it.
     case outbound(Int)
-    /// Another node has opened it, and gets messages.
+    /// Another node has opened the link, and this node sends messages on it.
     case inbound(Int)
 }
 
 package enum MessageAction: Equatable, Sendable {
-    /// The link becomes writable, or is reported as closed.
+    /// Open a connection. The link then either becomes writable, or is reported as closed.
     case connect(MessageLink, to: NodeID)
     case send([UInt8], on: MessageLink)
     case close(MessageLink)
     /// The waits with this number and with all lower ones have ended.
     case confirm(through: Int)
-    /// A wait has ended without this node. No other one waits for it until it answers again.
+    /// A wait for this peer's echo has timed out. Later waits skip the peer until it answers again.
     case timedOut(NodeID)
 }
 
 /// Counters of the messages between nodes, since the start.
 package struct MessageTotals: Equatable, Sendable {
-    /// A message counts once for each node.
+    /// Messages queued for other nodes. A message counts once for each node.
     package internal(set) var forwarded = 0
-    /// They did not fit into the queue of a link.
+    /// Messages that were dropped because the queue of a link was full.
     package internal(set) var dropped = 0
     package internal(set) var received = 0
     package internal(set) var sentBytes = 0
@@ -98,12 +98,13 @@ package struct MessageRouter: Sendable {
 
     /// Another node has opened a connection.
     ///
-    /// - Returns: Nil if it shall be closed. A new member tries again.
+    /// - Returns: Nil if the node is not a known member, and the connection must be closed. A node
+    ///   that has just joined will try again.
     package mutating func accept(from node: NodeID) -> MessageLink? {
         forwarder.accept(from: node).map(MessageLink.inbound)
     }
 
-    /// Takes the next bytes of a link. They may be cut anywhere.
+    /// Processes bytes received on a link, which may be split at any point.
     ///
     /// - Returns: The messages for the subscribers of this node.
     package mutating func receive(
@@ -127,10 +128,10 @@ package struct MessageRouter: Sendable {
 
     // MARK: Outputs
 
-    /// Each writable link gets one chunk at most.
+    /// Returns the actions that are due. Each writable link gets at most one chunk.
     ///
-    /// - Returns: With the instant of the next call, unless an input comes first or a link becomes
-    ///   writable.
+    /// - Returns: The actions, and when to poll again unless an input comes or a link becomes
+    ///   writable before that.
     package mutating func poll(
         at now: Instant, isWritable: (MessageLink) -> Bool
     ) -> (actions: [MessageAction], next: Instant) {

@@ -1,6 +1,6 @@
 /// A channel or a pattern that clients subscribe to.
 package struct Topic: Hashable, Sendable {
-    /// The numbers are those on the links between nodes.
+    /// The raw values are sent on the links between nodes.
     package enum Kind: UInt8, CaseIterable, Sendable {
         case channel
         case pattern
@@ -8,9 +8,11 @@ package struct Topic: Hashable, Sendable {
         case shardChannel
     }
 
-    /// Bytes of a name. Every `PUBLISH` hashes the channel, and compares it with all patterns.
+    /// The maximum bytes of a name, because every `PUBLISH` hashes its channel and compares it with
+    /// all patterns.
     package static let nameByteLimit = 64 << 10
-    /// The sum of ``cost`` over the subscriptions of one node. Every other node keeps their topics.
+    /// The maximum sum of ``cost`` over one node's subscriptions. Every other node stores its
+    /// topics.
     package static let totalCostLimit = 256 << 20
 
     package let kind: Kind

@@ -2,18 +2,19 @@
 
 /// The subscribers' end of the message links: announces this node's topics, and takes messages.
 ///
-/// Each new topic makes a new version. A mark follows the topics on a link, and its echo proves
-/// that the peer knows them up to that version. A client's wait ends with the echoes of all peers
-/// that may only be slow, so a busy peer misses no subscription.
+/// Each new topic increments a version. After the topics, this node sends the version in a mark,
+/// and the peer echoes the mark to confirm that it knows those topics. A `SUBSCRIBE` waits for the
+/// echoes of all peers that are not known to be down, so a busy peer misses no subscription.
 ///
 ///     no link → link       the peer needs a topic, and the delay after a failure is over
 ///     link → no link       it fails, the peer reads too little, or it is no member any more
 struct TopicAnnouncer: Sendable {
     private struct Link: Sendable {
         let number: Int
-        /// The topics from before the link, which go first. The lists share the table's memory.
+        /// The topics that existed when the link opened, which are sent first. The lists share the
+        /// table's memory.
         var unsent: [ArraySlice<TopicTable<Void>.Entry>]
-        /// The changes since then.
+        /// The changes of topics since the link opened.
         var queue = FrameQueue()
         var reader = FrameReader()
         /// The versions of the last mark, and of the last echo.
@@ -24,7 +25,7 @@ struct TopicAnnouncer: Sendable {
 
     private struct Peer: Sendable {
         var facts: MessagePeer
-        /// The last version that has a topic for it.
+        /// The latest version that added a topic which this peer must know.
         var needed: UInt64
         var link: Link?
         var retryAt = Instant.zero
@@ -35,7 +36,8 @@ struct TopicAnnouncer: Sendable {
         /// between only two nodes.
         var isOverdue = false
 
-        /// Load can make a node a suspect, but it does not end a link.
+        /// Whether `SUBSCRIBE` waits for this peer. A suspect counts unless its link has failed,
+        /// because load alone can make a node a suspect, but does not break a link.
         var isAwaited: Bool {
             !isOverdue && (facts.health == .alive || facts.health == .suspect && !hasFailed)
         }
@@ -49,25 +51,28 @@ struct TopicAnnouncer: Sendable {
         let deadline: Instant
     }
 
-    /// Lower: the messages of a busy node may miss a new subscriber. Higher: `SUBSCRIBE` takes
-    /// longer when a node has just begun to hang, or is cut off.
+    /// How long `SUBSCRIBE` waits for the echoes. Lower: the messages of a busy node may miss a new
+    /// subscriber. Higher: `SUBSCRIBE` takes longer when a node begins to hang, or is cut off.
     private static let waitLimit = Duration.seconds(2)
-    /// Only a write shows that the peer has lost the link, for example with its machine.
+    /// The time between two marks on an idle link. Only a write reveals that the peer has lost the
+    /// connection, for example in a reboot.
     private static let heartbeatInterval = Duration.seconds(1)
-    /// The delay doubles with each failure. The first ones fit into ``waitLimit``.
+    /// The first delay before reconnecting. It doubles with each failure, and the first retries fit
+    /// into ``waitLimit``.
     private static let retryDelayMin = Duration.milliseconds(10)
     private static let retryDelayMax = Duration.seconds(1)
-    /// Bytes of changes that wait for a peer. A new link is cheaper than more of them.
+    /// The maximum bytes of changes queued for a peer. Beyond that the link is closed, because
+    /// announcing all topics on a new link is cheaper.
     private static let queueByteLimit = 32 << 20
 
     private var topics = TopicTable<Void>()
     private var version: UInt64 = 1
     private var peers: [Peer] = []
-    /// In the order of their numbers, versions and deadlines.
+    /// The subscriptions that wait for echoes. Their numbers, versions and deadlines all ascend.
     private var waits: [Wait] = []
     private var lastWait = 0
     private var lastLink = 0
-    /// Links that have ended here, and that are still open.
+    /// Links that have been given up, and whose connections the next poll closes.
     private var closing: [Int] = []
     private(set) var receivedCount = 0
 
@@ -162,7 +167,7 @@ struct TopicAnnouncer: Sendable {
 
     // MARK: Outputs
 
-    /// - Returns: The next deadline.
+    /// Appends the actions that are due, and returns when to poll again.
     mutating func poll(
         at now: Instant, isWritable: (MessageLink) -> Bool, into actions: inout [MessageAction]
     ) -> Instant {
@@ -171,7 +176,7 @@ struct TopicAnnouncer: Sendable {
         endWaits(at: now, into: &actions)
         var next = waits.first?.deadline ?? .distantFuture
         for index in peers.indices {
-            // Only a link shows that an overdue peer is back.
+            // Keep connecting to an overdue peer, because only its echo shows that it is back.
             let isNeeded = isNeeded(by: peers[index]) || peers[index].isOverdue
             if let number = peers[index].link?.number {
                 guard isWritable(.outbound(number)) else { continue }
@@ -204,7 +209,8 @@ struct TopicAnnouncer: Sendable {
     /// The version up to which all awaited peers know their topics.
     private var knownVersion: UInt64 { peers.reduce(version) { min($0, knownVersion(of: $1)) } }
 
-    /// The present version if the peer holds up no wait.
+    /// The version that the peer has confirmed, or the present version if nobody waits for the
+    /// peer.
     private func knownVersion(of peer: Peer) -> UInt64 {
         var known = peer.link?.known ?? 0
         if Mutant.confirmedBeforeEcho.isPlanted { known = peer.link?.marked ?? 0 }

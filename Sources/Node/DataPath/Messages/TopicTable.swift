@@ -1,15 +1,16 @@
 import EmberCluster
 import Keyspace
 
-/// The steps that are left for matching patterns. Messages that are delivered at once share them.
+/// Limits the work of matching patterns. Messages that are delivered together share one budget.
 package struct PatternBudget: Sendable {
-    /// They take about a tenth of a second.
+    /// The default number of steps, which take about a tenth of a second.
     package static let usualSteps = 1 << 26
-    /// Each message adds so many steps, so some usual patterns follow any number of messages.
+    /// The steps that each message adds to the budget, so that a few ordinary patterns are always
+    /// matched, however many messages there are.
     fileprivate static let stepsPerMessage = 1 << 10
-    /// A pattern that fails at its first byte has still taken some time.
+    /// The fixed cost of trying a pattern, even one that fails at its first byte.
     fileprivate static let stepsPerPattern = 8
-    /// A match makes a push, which takes about as long as so many steps.
+    /// The cost of a match, which accounts for pushing the message to a subscriber.
     fileprivate static let stepsPerMatch = 128
 
     fileprivate var steps: Int
@@ -31,7 +32,7 @@ package struct PatternBudget: Sendable {
 
 /// A value for each of some topics, and the search for the topics that a message matches.
 ///
-/// The order of the entries follows from the order of the changes alone.
+/// The order of the entries is deterministic: it depends only on the order of the changes.
 package struct TopicTable<Value: Sendable>: Sendable {
     package struct Entry: Sendable {
         package let topic: Topic
@@ -58,7 +59,7 @@ package struct TopicTable<Value: Sendable>: Sendable {
         positions[topic].map { entries(of: topic.kind)[$0].value }
     }
 
-    /// The topic must be absent.
+    /// Inserts a topic, which must not be in the table yet.
     package mutating func insert(_ value: Value, for topic: Topic) {
         let former = positions.updateValue(count(of: topic.kind), forKey: topic)
         precondition(former == nil, "a topic of kind \(topic.kind) is inserted twice")
@@ -83,7 +84,7 @@ package struct TopicTable<Value: Sendable>: Sendable {
     /// Calls `body` for the message's channel, and then for each pattern that matches it. The
     /// patterns that the budget does not reach do not match.
     ///
-    /// - Returns: False if there are such patterns.
+    /// - Returns: False if the budget ran out before all patterns were tried.
     @discardableResult
     package func forEachMatch(
         of message: Message, within budget: inout PatternBudget, _ body: (Entry) -> Void
@@ -114,7 +115,7 @@ package struct TopicTable<Value: Sendable>: Sendable {
 // MARK: Lists of members
 
 extension TopicTable {
-    /// - Returns: Whether it is the first member of the topic.
+    /// Adds a member to a topic's list, and returns whether it is the first.
     @discardableResult
     package mutating func add<Member: Sendable>(_ member: Member, to topic: Topic) -> Bool
     where Value == [Member] {
@@ -126,7 +127,7 @@ extension TopicTable {
         return false
     }
 
-    /// - Returns: Whether the topic has lost its last member.
+    /// Removes a member from a topic's list, and returns whether it was the last.
     @discardableResult
     package mutating func removeMember<Member: Sendable>(
         of topic: Topic, where isMember: (Member) -> Bool

@@ -23,7 +23,7 @@ final class ScriptCatalog {
 
     private final class Interpreter {
         let state: LuaState
-        /// By their positions in the table of functions.
+        /// The loaded libraries, by their positions in the table of functions.
         var libraries: [Int: LuaLibrary] = [:]
         /// The memory that the registry knows of.
         private var reportedBytes = 0
@@ -38,7 +38,8 @@ final class ScriptCatalog {
 
         deinit { registry.addLuaMemory(-reportedBytes, isOfFunctions: isOfFunctions) }
 
-        /// Small changes wait, so that a script writes no shared memory.
+        /// Reports the state's memory to the registry. Changes below 16 KiB are deferred, so that
+        /// most scripts do not write to memory shared between threads.
         func reportMemory() {
             let change = state.usedMemory - reportedBytes
             guard abs(change) >= 16 << 10 else { return }
@@ -47,9 +48,10 @@ final class ScriptCatalog {
         }
     }
 
-    /// A thread keeps states for so many users. Beyond that it begins again.
+    /// The maximum number of Lua states of one thread. Beyond that, all of them are dropped.
     private static let userLimit = 256
-    /// A state that is larger after a script is closed. That frees its garbage at once.
+    /// A Lua state that exceeds this size after a script is closed, which frees its garbage at
+    /// once.
     private static let idleByteLimit = 64 << 20
 
     private let serving: ServingState
@@ -62,7 +64,7 @@ final class ScriptCatalog {
     private var functionStates: [String: Interpreter] = [:]
     /// The state of the present script.
     private var current: Interpreter?
-    /// Each state draws other numbers in `math.random`.
+    /// Seeds `math.random` differently in each Lua state.
     private var seeds: SplitMix64
 
     init(_ serving: ServingState, seed: UInt64) {
@@ -160,7 +162,8 @@ final class ScriptCatalog {
         case .missing: return nil
         case .script(let digest, _): return current.state.run(digest, request, host: host)
         case .function(let location):
-            // A library may register other functions each time, as by `math.random`.
+            // Match the function by name, because a library may register different functions each
+            // time it is loaded, for example by using `math.random`.
             let name = functions.table.libraries[location.library]
                 .functions[location.function].name
             let loaded = current.libraries[location.library]?.functions ?? []

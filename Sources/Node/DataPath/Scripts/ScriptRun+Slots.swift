@@ -1,6 +1,6 @@
-// The slot of a script (see "Scripts" in DataPath/DESIGN.md). It is that of the declared keys, or
-// else of the first key that the script touches. There the script meets lease, pause and redirect,
-// as any command does.
+// The slot of a script (see "Scripts" in DataPath/DESIGN.md) is that of its declared keys, or else
+// of the first key that it touches. Lease, pause and redirect are checked for that slot, as for any
+// command.
 //
 // If the node cannot go on with a script, it undoes the script and answers for the whole request.
 // So a client may follow `MOVED`, `ASK` and `TRYAGAIN` without doing anything twice.
@@ -31,7 +31,7 @@ extension ScriptRun {
         }
     }
 
-    /// Takes the slot of the declared keys.
+    /// Checks and locks the slot of the declared keys. Returns false if the script must not start.
     func enter(
         _ slot: HashSlot, declaring frame: CommandFrame, _ keyCount: Int,
         into reply: inout ReplyWriter
@@ -76,11 +76,12 @@ extension ScriptRun {
             || admitGrowth(WriteSize(id, frame), mayNeedMemory: id.mayNeedMemory, into: &reply)
     }
 
-    /// A replica sends a script that turns out to write to its primary.
+    /// Checks a command in the current slot. If a script on a replica turns out to write, the
+    /// client is redirected to the primary.
     private func admit(
         _ id: CommandID, _ frame: CommandFrame, in slot: HashSlot, into reply: inout ReplyWriter
     ) -> Bool {
-        // The script may have entered a slot that is closed to writes with a read.
+        // Check each write, because the script may have entered a write-closed slot by a read.
         if id.isWrite, let refusal = gate.refusal(ofClosed: .init(.slot(slot), isWrite: true)) {
             return refuse(refusal, into: &reply)
         }
@@ -93,7 +94,7 @@ extension ScriptRun {
         }
     }
 
-    /// Each key of an open slot is judged at its first use. The verdict holds until the unit ends.
+    /// Checks each key of an open slot at its first use. The verdict holds until the unit ends.
     private func admit(
         _ keys: [[UInt8]], by route: OpenRoute, into reply: inout ReplyWriter
     ) -> Bool {
@@ -118,7 +119,7 @@ extension ScriptRun {
 
     /// Lets the script use every database.
     ///
-    /// - Returns: False if it holds a single one already, and is interrupted.
+    /// - Returns: False if the script has already locked one database, and must start again.
     private func widen() -> Bool {
         usesAllSlots = true
         guard case .slot = unit.scope else { return true }
@@ -134,7 +135,7 @@ extension ScriptRun {
             if isWrite { reply.error(Self.crossSlotError) }
             return !isWrite
         }
-        // The script may go on to write a key of any slot, and cannot always wait then.
+        // The script may write a key of any slot later, when it cannot always wait, so check now.
         let mayWriteAll = traits.flags == nil && traits.mayWrite && !isInTransaction
         var request = ServingGate.Request(.anywhere, isWrite: isWrite)
         request.touchesAllKeys = true
@@ -143,7 +144,8 @@ extension ScriptRun {
         switch gate.admit(request) {
         case .serve:
             thread.dependOnKeys()
-            // Another primary has other keys, so a redirect would report a false success.
+            // Forbid later redirects: another primary has other keys, so repeating the script there
+            // would report a false success.
             if traits.flags == nil { mayRepeat = false }
             return enterAllSlots(isWrite: isWrite)
         // The store of a replica refuses reads while it is not whole.
@@ -162,7 +164,7 @@ extension ScriptRun {
         return true
     }
 
-    /// The script touches its first slot, or another one than before.
+    /// Checks and enters a slot, when the script touches its first slot or changes to another.
     private func move(to slot: HashSlot, isWrite: Bool, into reply: inout ReplyWriter) -> Bool {
         let isFirst = current == nil
         if database != nil, !isFirst, !widen() { return false }
@@ -175,7 +177,7 @@ extension ScriptRun {
         var verdict = verdict(at: .slot(slot), isWrite: isWrite)
         if Mutant.keylessScriptNotRouted.isPlanted { verdict = .serve }
         if case .refuse(.closed) = verdict { return enter(slot, by: verdict, into: &reply) }
-        // The owner of this slot would send the client back for the first one.
+        // Do not redirect: this slot's owner would redirect the client back for the first slot.
         if case .refuse = verdict, !isFirst, database == nil {
             reply.error(Self.foreignKeyError)
             return false
@@ -202,7 +204,8 @@ extension ScriptRun {
         return true
     }
 
-    /// It asks for no room, because a full disk refuses only the writes of a script.
+    /// The gate's verdict on a slot. Disk space is not checked here, because a full disk refuses
+    /// only the individual writes of a script.
     private func verdict(at routing: KeyRouting, isWrite: Bool) -> ServingGate.Verdict {
         gate.admit(ServingGate.Request(routing, isWrite: isWrite, readsCopies: thread.readsCopies))
     }

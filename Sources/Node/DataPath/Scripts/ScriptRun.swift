@@ -50,7 +50,7 @@ final class ScriptRun: ScriptHost {
     private(set) var database: Database?
     /// Whether memory was short at the start.
     var lacksMemory = false
-    /// The slot of the last command on keys, and this node's part in it.
+    /// The slot of the last command on keys, and the gate's verdict on that slot.
     var current: (slot: HashSlot, verdict: ServingGate.Verdict)?
     /// Whether the script may use all slots of the node.
     var usesAllSlots: Bool
@@ -59,7 +59,7 @@ final class ScriptRun: ScriptHost {
     var interruption: Interruption?
     /// Whether a limit of Lua or of the reply has ended the script after a write.
     var isStopped = false
-    /// For the reply of each command, which is composed beside the memory of Lua.
+    /// The size limit for each command's reply, which does not count against Lua's memory limit.
     var replyByteLimit = Int.max
     private(set) var hasWritten = false
     private var hasRead = false
@@ -106,7 +106,7 @@ final class ScriptRun: ScriptHost {
         if id.isWrite || isMessage, !count(isMessage: isMessage, into: &reply) {
             return .abort
         }
-        // Lua polls only after several commands, however long they take.
+        // Lua's hook runs only every few commands, so poll at once after one that may be slow.
         return id.mayTakeLong || !id.isKeyed ? poll() : .proceed
     }
 
@@ -169,8 +169,8 @@ final class ScriptRun: ScriptHost {
         return false
     }
 
-    /// As in Redis, only the first write meets the limit of memory. An error for a later one would
-    /// leave half of the script's work.
+    /// Checks that the disk and the memory have room for a write. As in Redis, the memory limit
+    /// applies only to the first write, because a later error would leave the script half done.
     func admitGrowth(
         _ write: WriteSize, mayNeedMemory: @autoclosure () -> Bool, into reply: inout ReplyWriter
     ) -> Bool {
@@ -180,8 +180,8 @@ final class ScriptRun: ScriptHost {
         return false
     }
 
-    /// On a full disk a script may drain keys. If it goes on to add some, it is undone, and its
-    /// transaction with it.
+    /// Checks that the disk has room for a write. On a full disk a script may remove keys. If it
+    /// then adds some, it is undone, together with its transaction.
     private func admitToDisk(_ write: WriteSize, into reply: inout ReplyWriter) -> Bool {
         let isDiskFull = gate.writeByteLimit == 0
         guard isDiskFull || !hasWritten else { return true }
@@ -232,7 +232,7 @@ final class ScriptRun: ScriptHost {
 
     // MARK: Executing
 
-    /// A call has no waiter, so no command blocks.
+    /// Executes an admitted command. Blocking commands return at once, because no waiter is passed.
     private func execute(
         _ id: CommandID, _ frame: CommandFrame, at routing: KeyRouting, isMessage: Bool,
         into reply: inout ReplyWriter

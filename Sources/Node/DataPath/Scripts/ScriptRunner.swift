@@ -11,28 +11,30 @@ package import RESPCodec
 ///
 /// Owner: that thread.
 package final class ScriptRunner {
-    /// A unit whose effects and messages have more bytes is stopped and undone.
+    /// The maximum bytes of a unit's effects and messages. A larger unit is stopped and undone.
     package var effectByteLimit = UnitBudget.effectByteLimit
 
     let unit: ScriptUnit
     let watch: ScriptWatch
-    /// Of the present script, or of its transaction.
+    /// The database that the present script, or its transaction, has written to.
     var written = WrittenDatabase()
     private let registry: ScriptRegistry
     private let catalog: ScriptCatalog
-    /// Nil outside of `EXEC`. Otherwise whether memory was short before its unit.
+    /// Whether memory was short when the present `EXEC` began; nil outside of `EXEC`.
     private var transactionLacksMemory: Bool?
     /// Whether `EXEC` has passed the checks of a write.
     private var transactionMayWrite = false
-    /// False while a transaction has other commands, which a client would repeat with a script.
+    /// Whether a client may resend the request if a script is undone. False in a transaction with
+    /// other commands, because the client would repeat those too.
     private(set) var mayRepeat = true
-    /// False while a transaction has writes that cannot be undone with a script.
+    /// Whether a slow script may be undone and rerun to let another thread lock its partition.
+    /// False in a transaction whose writes cannot be undone, or that has already been rerun.
     private(set) var mayGiveWay = true
-    /// Whether a script of the present transaction has given way to another thread.
+    /// Whether a script of the present transaction was undone to let another thread run.
     private(set) var hasGivenWay = false
-    /// The messages of scripts that have ended. They leave after their unit.
+    /// The Pub/Sub messages of finished scripts. They are published after their unit has ended.
     private var messages: ArraySlice<ScriptRun.Message> = []
-    /// The ``CommitActions`` that the transaction had before the present script.
+    /// How many ``CommitActions`` the transaction had before the present script.
     private var earlierActionCount = 0
 
     /// - Parameter seed: For `math.random`.
@@ -44,7 +46,7 @@ package final class ScriptRunner {
     }
 
     var isInTransaction: Bool { transactionLacksMemory != nil }
-    /// The position behind the messages of the scripts that have ended so far.
+    /// The end index of the messages that finished scripts have queued so far.
     var messageEnd: Int { messages.endIndex }
 
     // MARK: Requests
@@ -131,7 +133,7 @@ package final class ScriptRunner {
         }
     }
 
-    /// The following scripts are part of this unit, until ``endTransaction()``.
+    /// Makes the following scripts part of the transaction's unit, until ``endTransaction()``.
     func beginTransaction(
         in held: borrowing KeyspaceUnit, savepoint: Savepoint?, of transaction: Transaction,
         lacksMemory: Bool
@@ -144,7 +146,7 @@ package final class ScriptRunner {
         unit.join(held, savepoint: savepoint)
     }
 
-    /// Call it after the unit of the transaction has ended. Its messages still wait then.
+    /// Call this after the transaction's unit has ended. The scripts' messages stay queued.
     func endTransaction() {
         guard transactionLacksMemory.take() != nil else { return }
         mayRepeat = true
@@ -154,7 +156,7 @@ package final class ScriptRunner {
         watch.end(keepingTime: false)
     }
 
-    /// - Parameter end: An earlier ``messageEnd``; nil for all messages.
+    /// Publishes the queued messages up to an earlier ``messageEnd``, or all if `end` is nil.
     func publishMessages(upTo end: Int? = nil, _ thread: any ScriptThread) {
         guard !messages.isEmpty else { return }
         while messages.startIndex < end ?? messages.endIndex {
@@ -164,12 +166,12 @@ package final class ScriptRunner {
         if messages.isEmpty { discardMessages() }
     }
 
-    /// Drops the messages that wait, as a transaction does that is undone.
+    /// Drops the queued messages, because their transaction is undone.
     func discardMessages() { messages = [] }
 
     // MARK: Steps
 
-    /// Writes an error and returns nil if the request names its keys wrongly, or no script.
+    /// Parses `numkeys`. Writes an error and returns nil if it is invalid or the script is unknown.
     private static func keyCount(
         of frame: CommandFrame, _ naming: ScriptNaming, _ target: ScriptCatalog.Target,
         into reply: inout ReplyWriter
@@ -227,7 +229,8 @@ package final class ScriptRunner {
             reply.refuse(.readOnly)
             return false
         }
-        // The script may turn out to only remove keys.
+        // Admit the script as a deletion, because it may only remove keys. Its commands are checked
+        // one by one later.
         let write = WriteSize(byteCount: frame.byteCount, .deletes)
         return run.admitGrowth(write, mayNeedMemory: true, into: &reply)
     }
@@ -246,7 +249,8 @@ package final class ScriptRunner {
             return
         }
         run.thread.willRun(id, frame)
-        // A transaction whose replies are full has no limit left, but its scripts may still read.
+        // Allow at least 1 MiB: a transaction whose replies have overflowed has a limit of 0, but
+        // its scripts may still read.
         run.replyByteLimit = max(1 << 20, reply.byteLimit)
         let request = ScriptRequest(
             frame, keyCount: keyCount, version: reply.version,
@@ -258,7 +262,7 @@ package final class ScriptRunner {
         if outcome.status == .commandError { run.thread.repeatError() }
         let mark = reply.count
         if run.hasWritten, !reply.admitsRemoval(adding: outcome.reply.count) {
-            // The client would never hear what the script has done.
+            // The reply does not fit, so undo the script: the client would never learn its result.
             reply.replaceOverflow(since: mark, isOfWrite: true)
             run.isStopped = true
         } else {

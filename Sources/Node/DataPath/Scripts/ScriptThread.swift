@@ -6,7 +6,7 @@ package import RESPCodec
 /// An I/O thread that runs scripts for its present client.
 package protocol ScriptThread: CommandThread {
     var scriptRunner: ScriptRunner { get }
-    /// Each user has Lua states of its own.
+    /// The name of the client's user. Each user has Lua states of its own.
     var userName: String { get }
     /// Whether `CLIENT PAUSE` holds writes back.
     var pausesWrites: Bool { get }
@@ -16,10 +16,12 @@ package protocol ScriptThread: CommandThread {
 
     // MARK: The reply
 
-    /// The reply leaves only if the script's writes are kept, even if it is an error.
+    /// Marks the reply, even an error, as acknowledging a write, so that it is sent only if the
+    /// script's writes are kept.
     func acknowledgeWrite()
 
-    /// The reply is the error of a command of the script, which is counted already.
+    /// Reports that the reply repeats the error of one of the script's commands, so that the error
+    /// statistics do not count it twice.
     func repeatError()
 
     // MARK: Commands of a script
@@ -51,7 +53,7 @@ package protocol ScriptThread: CommandThread {
     /// The reply that `PUBLISH` or `SPUBLISH` would have now. Partitions may be locked.
     func receiverCount(_ id: CommandID, _ frame: CommandFrame) -> Int
 
-    /// Sends the message of such a command, after the script's unit has ended.
+    /// Sends the message of a `PUBLISH` or `SPUBLISH`, after the script's unit has ended.
     func publish(_ id: CommandID, _ frame: CommandFrame)
 
     func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer)
@@ -61,7 +63,7 @@ package protocol ScriptThread: CommandThread {
     /// What the command log shows of the running script's request. Partitions may be locked.
     func describeScript(_ frame: CommandFrame) -> LoggedCommand?
 
-    /// Is called again and again while the script runs. The thread can answer other clients here.
+    /// Called repeatedly while a slow script runs, so that the thread can answer other clients.
     func attend(during script: SlowScript, at now: Instant)
 }
 
@@ -72,15 +74,16 @@ extension ScriptThread {
     package func describeScript(_ frame: CommandFrame) -> LoggedCommand? { nil }
 }
 
-/// These traits follow from the command of a request and from the flags of its script.
+/// What a script may do, according to its flags and the command that runs it.
 struct ScriptTraits {
-    /// Nil for a script without a shebang, and for an unknown one.
+    /// The flags of the shebang line; nil for a script without one, and for an unknown script.
     let flags: ScriptFlags?
     /// Whether the command is `EVAL_RO`, `EVALSHA_RO` or `FCALL_RO`.
     let isReadOnlyCommand: Bool
 
     var mayWrite: Bool { !isReadOnlyCommand && !has(.noWrites) }
-    /// Such a script is refused before it begins if a write would be refused.
+    /// Whether the script has flags, but not `no-writes`. Such a script is refused before it begins
+    /// if a write would be refused.
     var declaresWrites: Bool { flags != nil && !has(.noWrites) }
 
     func has(_ flag: ScriptFlags) -> Bool { flags?.contains(flag) == true }

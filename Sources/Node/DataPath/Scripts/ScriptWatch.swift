@@ -5,7 +5,7 @@ import RESPCodec
 /// Watches the time of one thread's script from Lua's hook, and ends a script that is killed or
 /// overdue. Most scripts end before the first poll, and cost no reading of the clock.
 final class ScriptWatch: ScriptSupervisor {
-    /// From this time on other threads see the script.
+    /// After running this long, a script is registered as slow, so that other threads see it.
     private static let slowTime = Duration.milliseconds(1)
     /// The time between two answers to the watchdog.
     private static let probeInterval = Duration.milliseconds(100)
@@ -24,13 +24,15 @@ final class ScriptWatch: ScriptSupervisor {
 
     init(_ registry: ScriptRegistry) { self.registry = registry }
 
-    /// The frame must stay valid until ``end(keepingTime:)``.
+    /// Begins to watch a script. The frame must stay valid until ``end(keepingTime:)``.
     func begin(_ frame: CommandFrame, isFunction: Bool, on thread: any ScriptThread) {
         request = (thread, frame, isFunction)
     }
 
-    /// - Parameter keepingTime: Whether the next script goes on with the time of this one. Other
-    ///   threads then see a slow script in between too, because its partitions are still held.
+    /// Stops watching the script.
+    ///
+    /// - Parameter keepingTime: Whether the next script continues on the same timer, as in a
+    ///   transaction. A slow script then stays registered, because its partitions are still held.
     func end(keepingTime: Bool) {
         if !keepingTime || slow?.isKilled == true, let slow = slow.take() {
             registry.slow.remove(slow)
@@ -43,7 +45,7 @@ final class ScriptWatch: ScriptSupervisor {
         }
     }
 
-    /// - Returns: False if the script is killed, and must not write.
+    /// Records that the script is about to write. Returns false if it was killed and must not.
     func beginWriting() -> Bool {
         hasWritten = true
         return slow?.beginWriting() ?? true

@@ -18,7 +18,7 @@ package final class EffectProgress: Sendable {
     package struct Hold: Hashable, Sendable {
         fileprivate var number = 0
 
-        /// Before the first one.
+        /// The value before the first call of ``holdAll()``.
         package init() {}
     }
 
@@ -37,10 +37,11 @@ package final class EffectProgress: Sendable {
     private let listeners = Mutex<[@Sendable () -> Void]>([])
     private let sent = Atomic<UInt64>(unlimited)
     private let sender = Mutex(Sender())
-    /// Every write changes it. So it has memory of its own, far from what each reply reads.
+    /// The written offset. Every write changes it, so it is padded to a cache line of its own, to
+    /// avoid false sharing with the fields that each reply reads.
     private let written = Counter()
 
-    /// A `Mutex` of a closure itself would wrap it anew at each access.
+    /// Wraps the closure, because a `Mutex` of a bare closure adds a thunk at each access.
     private struct Sender {
         var send: @Sendable () -> Void = {}
     }
@@ -81,7 +82,8 @@ package final class EffectProgress: Sendable {
     /// Whether so much was written since the last commit that ``diskAdmission`` may be outdated.
     package var isCommitDue: Bool { writtenOffset > admitted.load(ordering: .relaxed) }
 
-    /// ``safeOffset`` is read first, because the others are published before it.
+    /// A snapshot of the offsets that release replies. ``safeOffset`` is read first, because the
+    /// other offsets are published before it.
     package var marks: ReleaseMarks {
         ReleaseMarks(
             safe: safeOffset, abandonedAfter: abandoned.load(ordering: .acquiring),
@@ -90,7 +92,7 @@ package final class EffectProgress: Sendable {
                 ? safe.load(ordering: .sequentiallyConsistent) : nil)
     }
 
-    /// To be called before anybody else can see the effect.
+    /// Records that effects are written up to `offset`. Call this before others can see them.
     package func write(through offset: UInt64) {
         written.value.store(offset, ordering: .releasing)
     }
@@ -105,18 +107,19 @@ package final class EffectProgress: Sendable {
         if offset > sent.load(ordering: .acquiring) { sendUnsent() }
     }
 
-    /// The same for all effects so far.
+    /// Calls ``send(through:)`` for all effects so far.
     package func sendAll() { send(through: writtenOffset) }
 
     @inline(never)
     private func sendUnsent() { sender.withLock { $0.send }() }
 
-    /// `send` hands all effects so far to the kernel, and calls ``noteSent(through:)``.
+    /// Installs the function that ``send(through:)`` uses. It must hand all effects so far to the
+    /// kernel, and call ``noteSent(through:)``.
     package func onUnsent(_ send: @escaping @Sendable () -> Void) {
         sender.withLock { $0.send = send }
     }
 
-    /// - Parameter offset: ``unlimited`` while no replica keeps up.
+    /// Records how far the replicas' feeds have sent; ``unlimited`` while no replica keeps up.
     package func noteSent(through offset: UInt64) { sent.store(offset, ordering: .releasing) }
 
     // MARK: Following
@@ -179,8 +182,8 @@ package final class EffectProgress: Sendable {
         if isCurrent { notifyListeners() }
     }
 
-    /// Releases replies whose effects are safe although this node serves nothing any more. An I/O
-    /// thread may miss this, so it is to be repeated while ``hasWaiting``.
+    /// Releases replies whose effects are safe, even though this node has stopped serving. An I/O
+    /// thread may miss the notification, so repeat the call while ``hasWaiting`` is true.
     package func handOver(through offset: UInt64) {
         handedOver.store(offset, ordering: .releasing)
         notifyListeners()
@@ -198,7 +201,7 @@ package final class EffectProgress: Sendable {
     /// Sets ``isLoading``.
     package func load(_ isLoading: Bool) { loads.store(isLoading, ordering: .relaxed) }
 
-    /// - Parameter offset: The admission holds until the stream passes it.
+    /// Publishes which writes the disk has room for, valid until the stream passes `offset`.
     package func admit(_ next: DiskAdmission, through offset: UInt64 = unlimited) {
         admitted.store(offset, ordering: .relaxed)
         guard next != diskAdmission else { return }

@@ -35,7 +35,7 @@ package final class FunctionIndex: Sendable {
         self.entries = entries.sorted { $0.name.lexicographicallyPrecedes($1.name) }
     }
 
-    /// Ignores the case of the name, and allocates nothing.
+    /// Finds a function by its name, ignoring case. It allocates nothing.
     package func find(_ name: UnsafeRawBufferPointer) -> Location? {
         let wanted = name.lazy.map { $0.lowercased }
         let index = entries.partitioningIndex { !$0.name.lexicographicallyPrecedes(wanted) }

@@ -1,7 +1,7 @@
 package import EmberCluster
 import Synchronization
 
-/// A ``MessageRouter`` between the threads of clients and the thread of the message links.
+/// A ``MessageRouter`` shared by the I/O threads and the thread of the message links.
 ///
 /// Owner: the mutex. No callback runs under it.
 package final class MessageRelay: Sendable {
@@ -36,7 +36,7 @@ package final class MessageRelay: Sendable {
         state.withLock { $0.receiver = receiver }
     }
 
-    /// Each topic is added and removed in turn.
+    /// Announces or withdraws a topic. Calls for one topic must alternate between the two.
     package func change(_ topic: Topic, isWanted: Bool) {
         let wake = state.withLock { state in
             isWanted ? state.router.subscribe(to: topic) : state.router.unsubscribe(from: topic)
@@ -87,7 +87,7 @@ package final class MessageRelay: Sendable {
         state.withLock { $0.router.accept(from: node) }
     }
 
-    /// - Returns: Whether the subscribers can take more at once.
+    /// Delivers the messages received on a link, and returns whether the subscribers can take more.
     package func receive(_ bytes: [UInt8], on link: MessageLink, at now: Instant) -> Bool {
         let (batch, receiver) = state.withLock {
             ($0.router.receive(bytes, on: link, at: now), $0.receiver)

@@ -46,7 +46,7 @@ package final class SampledThreads: Sendable {
         members.withLock { $0.map { ($0.name, $0.read().processorTime) } }
     }
 
-    /// The node stops. No thread gets a task after this returns.
+    /// Forgets all threads when the node stops. No thread gets a task after this returns.
     package func removeAll() { members.withLock { $0 = [] } }
 
     package func sample() -> [ThreadSample] { members.withLock { $0.map { $0.sample() } } }

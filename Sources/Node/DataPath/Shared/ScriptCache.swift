@@ -5,22 +5,22 @@ import Synchronization
 /// The sources of the scripts that a node knows, by their digests. As in Redis, the cache is the
 /// node's own, and a restart empties it.
 ///
-/// A full cache drops its oldest scripts, first those that only `EVAL` has brought. Clients then
-/// get `NOSCRIPT`, and load the script again.
+/// A full cache drops its oldest scripts, first those that came from `EVAL` and not `SCRIPT LOAD`.
+/// Clients then get `NOSCRIPT`, and load the script again.
 ///
 /// Owner: the mutex. An I/O thread keeps the scripts that it uses until ``generation`` changes.
 package final class ScriptCache: Sendable {
     package struct Script: Sendable {
         let source: [UInt8]
-        /// Nil without a shebang.
+        /// The flags of the shebang line; nil without one.
         let flags: ScriptFlags?
     }
 
     private struct Entry {
         let script: Script
-        /// Whether `SCRIPT LOAD` has brought it.
+        /// Whether the script was added by `SCRIPT LOAD`.
         var isLoaded: Bool
-        /// It grows with each new script.
+        /// The order of insertion: a newer script has a higher number.
         let number: Int
 
         var byteCount: Int { script.source.count + ScriptCache.entryByteCount }

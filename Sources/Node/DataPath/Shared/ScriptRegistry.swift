@@ -18,7 +18,8 @@ package final class ScriptRegistry: Sendable {
     /// ``ScriptSettings/isEnabled``.
     package var isEnabled: Bool { enabled.load(ordering: .relaxed) }
 
-    /// Running scripts follow new times at once. A new memory limit holds for new Lua states.
+    /// The script settings. New time limits apply to running scripts at once, but a new memory
+    /// limit only to new Lua states.
     package var settings: ScriptSettings {
         get {
             var settings = ScriptSettings()
@@ -63,8 +64,8 @@ package struct ScriptSettings: Hashable, Sendable {
     /// How long a script runs before it is stopped and undone. Lower: long jobs cannot be scripts.
     /// Higher: a script that never ends keeps the node from its clients for longer.
     package var limitMilliseconds = 30_000
-    /// Bytes of one Lua state. Lower: scripts cannot read large values. Higher: one script can take
-    /// more memory, on each I/O thread.
+    /// The memory limit of one Lua state, in bytes. Lower: scripts cannot read large values.
+    /// Higher: one script can take more memory, on each I/O thread.
     package var memoryLimit = 1 << 30
 
     /// The range of ``limitMilliseconds``. Its end is an hour.

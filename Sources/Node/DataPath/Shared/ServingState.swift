@@ -57,7 +57,7 @@ package final class ServingState: Sendable {
 
     // MARK: Routing
 
-    /// Takes a lock. The path of a request uses the copy in its ``ServingGate``.
+    /// The current routing. Reading it takes a lock, so requests use the copy in ``ServingGate``.
     package var routing: RoutingSnapshot { routingState.withLock { $0 } }
 
     /// Increases whenever ``routing`` changes; never 0.
@@ -87,13 +87,14 @@ package final class ServingState: Sendable {
             return
         }
         waiting.withLock { waiting in
-            // The store has nothing to do when only other members come and go.
+            // Keep the number unless the topology has changed, so that the store does no work when
+            // members only become absent or return.
             let number = self.routing.owned.number + (isOtherTopology ? 1 : 0)
             let routing = RoutingSnapshot(view, number: number)
             let next = publish(waiting.isEmpty ? routing : waiting.applied(to: routing))
             readers.published(view.topologyVersion, as: next)
         }
-        // Idle threads must end the subscriptions of the slots that have left.
+        // Wake idle threads, so that they end the subscriptions of the slots that have left.
         if isOtherPreview { readers.whenAllHaveRefreshed {} }
     }
 
@@ -141,8 +142,9 @@ package final class ServingState: Sendable {
         }
     }
 
-    /// This node asks the log for exactly these slots. Their commands wait until the next call, or
-    /// until the slots are here. Otherwise source and target would send clients to each other.
+    /// Sets the slots that this node, as a migration's target, is asking the log for. Their
+    /// commands wait until the next call, or until this node owns the slots. Otherwise source and
+    /// target would redirect clients to each other.
     package func claim(_ slots: SlotSet) {
         if Mutant.targetRedirects.isPlanted { return }
         waiting.withLock { waiting in
@@ -153,7 +155,8 @@ package final class ServingState: Sendable {
 
     // MARK: Functions
 
-    /// Takes a lock. An I/O thread keeps the index until ``functionGeneration`` changes.
+    /// The current functions. Reading them takes a lock, so an I/O thread keeps the index until
+    /// ``functionGeneration`` changes.
     package var functions: FunctionIndex { functionState.withLock { $0 } }
 
     /// Increases whenever ``functions`` changes; never 0. Read it before the index.
@@ -169,7 +172,7 @@ package final class ServingState: Sendable {
 
     /// Until when this node may serve its slots, on the lease clock.
     ///
-    /// A longer lease is published after its routing. So lease and routing belong together if
+    /// An extended lease is published after its routing. So lease and routing belong together if
     /// ``routingGeneration`` is the same before and after the lease is read.
     package var servingTerm: ServingTerm {
         ServingTerm(
@@ -178,8 +181,10 @@ package final class ServingState: Sendable {
             lastDeadline: Instant(nanoseconds: lastLeaseEnd.load(ordering: .relaxed)))
     }
 
+    /// Publishes the lease to the I/O threads.
+    ///
     /// - Parameters:
-    ///   - deadline: Zero if there is no lease.
+    ///   - deadline: The end of the lease; zero if there is no lease.
     ///   - end: Until when commands wait if there is no lease.
     package func publishLease(until deadline: Instant, orWaitUntil end: Instant) {
         if deadline > .zero || end == .zero {
@@ -206,12 +211,12 @@ package final class ServingState: Sendable {
         set { readsWhenDown.store(newValue, ordering: .relaxed) }
     }
 
-    /// An I/O thread has waited so long for the partition of a database.
+    /// Records how long an I/O thread has waited for the lock of a database's partition.
     package func noteLockWait(_ time: Duration) {
         lockWait.wrappingAdd(time.wholeNanoseconds, ordering: .relaxed)
     }
 
-    /// The sum of these waits since the last call.
+    /// The sum of the times passed to ``noteLockWait(_:)`` since the last call.
     package func takeLockWait() -> Duration {
         .nanoseconds(lockWait.exchange(0, ordering: .relaxed))
     }
@@ -220,12 +225,13 @@ package final class ServingState: Sendable {
 /// Until when a node serves its slots. Without a lease it may expect one, or its successor: then
 /// commands wait and are not refused.
 package struct ServingTerm: Hashable, Sendable {
-    /// Zero without a lease, and in the past if the lease has lapsed.
+    /// The end of the lease: zero without a lease, and in the past if the lease has lapsed.
     package let leaseDeadline: Instant
-    /// Never before ``leaseDeadline``, and equal to it when nothing is expected.
+    /// Until when commands wait for a lease or a successor. Never before ``leaseDeadline``, and
+    /// equal to it when neither is expected.
     package let waitDeadline: Instant
-    /// The last ``leaseDeadline`` that was not zero, for as long as commands wait. An attempt to
-    /// fail over takes a lapsed lease away, although the node may get a new one.
+    /// The last nonzero ``leaseDeadline``, kept for as long as commands wait. It is needed because
+    /// a failover attempt resets a lapsed lease to zero, although the node may get a new one.
     var lastDeadline = Instant.zero
 }
 

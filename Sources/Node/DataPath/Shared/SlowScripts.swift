@@ -40,10 +40,10 @@ package final class SlowScript: Sendable {
     var isKilled: Bool { phase.load(ordering: .acquiring) == .killed }
     fileprivate var hasWritten: Bool { phase.load(ordering: .acquiring) == .writing }
 
-    /// - Returns: False if the script was killed first.
+    /// Marks the script as writing, and so as unkillable. Returns false if it was killed first.
     func beginWriting() -> Bool { leaveReading(for: .writing) }
 
-    /// - Returns: False if the script has written.
+    /// Marks the script as killed. Returns false if it has already written.
     fileprivate func kill() -> Bool { leaveReading(for: .killed) }
 
     private func leaveReading(for next: Phase) -> Bool {
@@ -60,9 +60,9 @@ package final class SlowScripts: Sendable {
         var scripts: [SlowScript] = []
         /// The probes of the watchdog that have no answer yet.
         var probes: [WatchedThread: @Sendable () -> Void] = [:]
-        /// Steps of other threads that may lock partitions.
+        /// How many steps of other threads, which may lock partitions, are in progress.
         var stepCount = 0
-        /// No step begins before this time, because a script has given way and starts again.
+        /// No step begins before this time, because a script was undone for a step and runs again.
         var reservedUntil = Instant.zero
 
         func isStalling(at now: Instant) -> Bool {
@@ -70,7 +70,8 @@ package final class SlowScripts: Sendable {
         }
     }
 
-    /// Other threads wait for the partition of a script that has run for less than this.
+    /// How long a script runs before other threads stop beginning steps that may need its
+    /// partition.
     private static let stallTime = Duration.milliseconds(100)
 
     private let state = Mutex(State())
@@ -137,8 +138,9 @@ package final class SlowScripts: Sendable {
         return body()
     }
 
-    /// Whether the script must be undone and run again, because a step has begun before it was
-    /// known to be slow, and has not ended. No step meets its next run.
+    /// Whether the script must be undone and run again, because it may be blocking a step that
+    /// began before the script counted as stalling. New steps are then held off for a while, so
+    /// that the next run is not undone too.
     func givesWay(_ script: SlowScript, at now: Instant) -> Bool {
         guard script.startedAt.duration(to: now) >= Self.stallTime * 2 else { return false }
         return state.withLock { state in
@@ -153,18 +155,20 @@ package final class SlowScripts: Sendable {
     /// Says whether this node is a replica that the leader waits for, to choose a primary.
     package func noteCandidacy(_ isAsked: Bool) { isCandidate.store(isAsked, ordering: .relaxed) }
 
-    /// Whether a script of this age must end. The leader does not wait long for a replica, and may
-    /// choose one that lacks acknowledged writes.
+    /// Whether a script that has run this long must be stopped because it delays a failover. The
+    /// leader waits only briefly for this replica, and may otherwise promote one that lacks
+    /// acknowledged writes.
     func delaysFailover(after elapsed: Duration) -> Bool {
         elapsed >= Self.stallTime && isCandidate.load(ordering: .relaxed)
     }
 
     // MARK: The watchdog
 
-    /// Every thread may have to wait for the partition of a slow script. That is no reason for a
-    /// failover, because the script has a time limit. So the script answers probes, too.
+    /// Lets a slow script answer a watchdog probe on behalf of `thread`. Any thread may be blocked
+    /// on the script's partition, which is no reason for a failover because scripts have a time
+    /// limit.
     ///
-    /// - Returns: The answer that the probed thread gives. Only the first of the two counts.
+    /// - Returns: The closure for the probed thread to call. Only the first answer counts.
     package func sharing(
         _ answer: @escaping @Sendable () -> Void, of thread: WatchedThread
     ) -> @Sendable () -> Void {

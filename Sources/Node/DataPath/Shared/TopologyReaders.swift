@@ -27,7 +27,7 @@ package final class TopologyReaders: Sendable {
     private struct State {
         var readers: [Reader] = []
         var lastID = 0
-        /// Topologies that some thread may still use, each with its first routing generation.
+        /// Topologies that a thread may still use, each with its first routing generation.
         var published: [(version: TopologyVersion, generation: UInt64)]
         var caughtUp: @Sendable () -> Void = {}
         /// Callers that wait until every thread has refreshed its gate.
@@ -68,7 +68,7 @@ package final class TopologyReaders: Sendable {
         }
     }
 
-    /// The threads have ended. None of them is woken after this returns.
+    /// Forgets all threads after they have ended. None of them is woken after this returns.
     package func removeAll() {
         let rounds = state.withLock { state in
             defer {
@@ -96,7 +96,8 @@ package final class TopologyReaders: Sendable {
         if isAlone { done() }
     }
 
-    /// A thread reads this before a refresh, for ``acknowledge(by:in:)``.
+    /// The number of the latest ``whenAllHaveRefreshed(_:)`` request. A thread reads it before a
+    /// refresh, and passes it to ``acknowledge(by:in:)`` afterwards.
     package var round: Int { state.withLock { $0.lastRound } }
 
     /// The thread has refreshed its gate since it read the number of this round.
