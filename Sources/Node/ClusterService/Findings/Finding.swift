@@ -6,9 +6,10 @@ package struct Finding: Hashable, Sendable {
     package enum Severity: String, CaseIterable, Sendable {
         /// Clients are affected now, or will be without further warning.
         case critical
-        /// Clients are served, but the next failure or some more time may end that.
+        /// Clients are being served, but that may end with the next failure, or if you wait too
+        /// long.
         case warning
-        /// It may be intended, or pass by itself.
+        /// The situation may be intended, or may resolve by itself.
         case info
 
         /// 0 for the worst.
@@ -17,154 +18,178 @@ package struct Finding: Hashable, Sendable {
 
     /// The docstrings are the text of `deploy/docs/reference/findings.md`.
     package enum Code: String, CaseIterable, Sendable {
-        /// The answering node knows no leader. Nothing can be decided, and leases run out.
+        /// The node that you asked knows of no Raft leader. Without a leader, the cluster cannot
+        /// make changes, and primaries stop serving when their leases expire.
         case noLeader = "no_leader"
-        /// Two nodes lead the cluster, each with a log of its own.
+        /// Two nodes act as the cluster's leader, each with a separate Raft log (split brain).
         case secondLeader = "second_leader"
-        /// A node with `--founders` waits for them, or for its role. Only a warning in a cluster
-        /// that has slots.
+        /// A node that was started with `--founders` is waiting for those nodes, or for its role to
+        /// be assigned. This is only a warning if the cluster already has slots.
         case notFormed = "not_formed"
-        /// Some slots have no owner. Commands on their keys fail.
+        /// Some slots belong to no shard, so commands on their keys fail.
         case slotsUnassigned = "slots_unassigned"
-        /// A shard does not serve its slots. Only a warning while that is a suspicion.
+        /// A shard is not serving its slots, for example because its primary is down. This is only
+        /// a warning while the failure is suspected but not confirmed.
         case slotsUnserved = "slots_unserved"
-        /// An operation has closed slots to clients. It ends when a restore of these slots has
-        /// succeeded, or when an admin opens them. Only `info` while an import runs, and during and
-        /// after the cutover of an export. Only a warning after an import that has not succeeded.
+        /// An operation has closed slots to clients. The finding ends when a restore of these slots
+        /// succeeds, or when an admin opens them. Its severity is `info` while an import runs, and
+        /// during and after the cutover of an export. It is a warning after an import that has not
+        /// succeeded.
         case slotsClosed = "slots_closed"
-        /// A shard serves reads only, because its disk or its memory is full, or no replica is in
-        /// sync.
+        /// A shard serves reads but refuses writes, because its disk or its memory is full, or
+        /// because no replica is in sync.
         case writesRefused = "writes_refused"
-        /// The check `connections` of a node fails: the node refuses new Redis clients, because it
-        /// has reached `maxclients` or has no file descriptors left. It ends 15 seconds after the
-        /// node accepts clients again.
+        /// A node refuses new Redis connections, because it has reached `maxclients` or has no file
+        /// descriptors left. Its check `connections` fails. The finding ends 15 seconds after the
+        /// node accepts connections again.
         case clientsRejected = "clients_rejected"
-        /// A shard has had too many failovers, and gets no other by itself for a time.
+        /// Automatic failover is temporarily suspended for a shard, because the shard has failed
+        /// over too often.
         case failoverBlocked = "failover_blocked"
-        /// A member is suspect or dead, or has been stopped. Only `info` under a maintenance.
+        /// A node is dead, is suspected to be dead, or has been stopped. The severity is `info` if
+        /// the node is in a maintenance window.
         case nodeDown = "node_down"
-        /// A member is alive but cannot do its job, because of its disk, its CPU or its network, or
-        /// because it cannot stay in sync. The evidence has the cause and the measured value.
+        /// A node is running but cannot do its job, because of its disk, its CPU or its network, or
+        /// because it cannot stay in sync. The evidence shows the cause and the measured value.
         case nodeImpaired = "node_impaired"
-        /// More than 1 % of the requests to a node have waited longer than `slow_latency_ms`, for
-        /// at least 15 seconds. The evidence names the causes that the node has measured. It ends
-        /// 30 seconds after the waits, or up to 100 seconds after stalls with long pauses.
+        /// For at least 15 seconds, more than 1 % of the requests to a node have waited longer than
+        /// `slow_latency_ms`. The evidence names the causes that the node has measured. The finding
+        /// ends 30 seconds after the delays stop, or up to 100 seconds after stalls that came at
+        /// long intervals.
         case nodeSlow = "node_slow"
-        /// Two members are alive, but reach each other only through a third one. The evidence names
-        /// the most important of these links, and what each of them prevents.
+        /// Two nodes are running, but can reach each other only through a third node. The evidence
+        /// names the most important broken links, and what each of them prevents.
         case linkCut = "link_cut"
-        /// The autopilot has removed a lost node, and no new node has taken its place, or its zone
-        /// has no node left. It ends when one joins, or when you remove the lost node for good.
+        /// The autopilot has removed a lost node, and either no new node has replaced it, or its
+        /// zone has no nodes left. The finding ends when a replacement joins, or when you remove
+        /// the lost node permanently.
         case nodeMissing = "node_missing"
-        /// All nodes of a zone or a host are down, and it has more than one.
+        /// All nodes of a zone or a host are down. This is reported only for a zone or host with
+        /// more than one node.
         case domainDown = "domain_down"
-        /// Nodes are down or catching up, as a granted maintenance allows.
+        /// Nodes in a granted maintenance window are down or are catching up.
         case underMaintenance = "under_maintenance"
-        /// A maintenance has expired within the last day, and some of its nodes have not come back.
+        /// A maintenance window has expired within the last day, and some of its nodes have not
+        /// come back.
         case maintenanceExpired = "maintenance_expired"
-        /// One more lost voter would leave the cluster without a leader.
+        /// If one more voter fails, the cluster loses its quorum and has no leader.
         case lowFailureTolerance = "low_failure_tolerance"
-        /// A shard has fewer replicas than the spec says, or else than most shards with slots.
+        /// A shard has fewer replicas than the spec requires. Without a spec, the shard is compared
+        /// with the number of replicas that most shards with slots have.
         case replicasMissing = "replicas_missing"
-        /// No replica could take over a shard that has slots. A spec without replicas makes it one
-        /// `info` for the cluster.
+        /// A shard that owns slots has no replica that could take over if its primary failed. If
+        /// the spec asks for no replicas, this is reported once for the whole cluster, as `info`.
         case noPromotableReplica = "no_promotable_replica"
         /// A replica is not in sync with its primary.
         case replicaBehind = "replica_behind"
-        /// All copies of a shard are on one host, although the cluster has other hosts.
+        /// A shard's primary and all its replicas are on one host, although the cluster has other
+        /// hosts.
         case copiesOnOneHost = "copies_on_one_host"
-        /// A replica is in the zone of its primary. Only `info` if the shard also has a replica in
-        /// another zone. Not reported where a spec decides on the members.
+        /// A replica is in the same zone as its primary. The severity is `info` if the shard also
+        /// has a replica in another zone. This is not reported if a spec controls the placement of
+        /// replicas.
         case replicaInPrimaryZone = "replica_in_primary_zone"
-        /// The cluster cannot reach its spec without an operator: it lacks nodes, failure domains
-        /// or room, too many nodes are down, a step has failed, or the autopilot is paused.
-        /// Only `info` if it merely lacks a second host.
+        /// The cluster needs your help to reach its spec. Either it lacks nodes, failure domains or
+        /// capacity, or too many nodes are down, a step has failed, or the autopilot is paused. The
+        /// severity is `info` if the cluster only lacks a second host.
         case specBlocked = "spec_blocked"
-        /// Steps towards the spec wait for an operator, because their mode is `advise`. Only `info`
-        /// if they concern primaries or load.
+        /// The autopilot is waiting for you to approve its next steps, because their mode is
+        /// `advise`. The severity is `info` if the steps only move primaries or balance load.
         case stepsAdvised = "steps_advised"
-        /// The keys of a slot are split between two shards. Only `info` for the first ten minutes.
+        /// A slot is being moved key by key, so its keys are split between two shards. The severity
+        /// is `info` for the first ten minutes.
         case openSlot = "open_slot"
         /// A restore has failed or was cancelled within the last day, and has not been repeated.
         /// Keys may be missing.
         case restoreUnfinished = "restore_unfinished"
-        /// The location of the archive has other manifests than the cluster knows, so nothing is
-        /// archived. A copy of the cluster writes there, or the location was changed.
+        /// Archiving has stopped, because the manifests in the archive are not those that the
+        /// cluster expects. Either a copy of the cluster writes to the same location, or the
+        /// location was changed.
         case archiveDiverged = "archive_diverged"
-        /// A node cannot use the location of the archive. Clients can still write.
+        /// A node cannot use the archive's bucket or directory. Clients can still write.
         case archiveUnavailable = "archive_unavailable"
-        /// The end of the restorable window is more than a minute old, or there has been no window
-        /// for ten minutes. An `archive_interval_ms` above the default is added to the minute.
+        /// The latest time that you can restore is more than a minute ago, or there has been no
+        /// restorable window for ten minutes. If `archive_interval_ms` is above its default, the
+        /// limit of one minute is extended accordingly.
         case archiveBehind = "archive_behind"
-        /// An object of the archive is missing or cannot be read. The times that need it have left
-        /// the restorable window. It ends when the object is back or has expired, or with the next
-        /// backup on request or by a schedule.
+        /// An object in the archive is missing or unreadable, so you cannot restore the times that
+        /// depend on it. The finding ends when the object is back or has expired, or with the next
+        /// manual or scheduled backup.
         case archiveDamaged = "archive_damaged"
-        /// The leader keeps failing to check, merge or delete objects of the archive.
+        /// The leader has repeatedly failed to check, merge or delete objects in the archive.
         case archiveMaintenanceFailed = "archive_maintenance_failed"
-        /// A backup or a verification has failed, or a restore has met a damaged object. A later
-        /// backup ends it; after damage, only one on request or by a schedule.
+        /// A backup or a verification has failed, or a restore has found a damaged object. The
+        /// finding ends with the next successful backup. If the cause was damage, that must be a
+        /// manual or scheduled backup.
         case backupFailed = "backup_failed"
-        /// The backup of a schedule has been due for 15 minutes, and cannot start or go on.
+        /// A scheduled backup has been due for 15 minutes, and cannot start or continue.
         case backupOverdue = "backup_overdue"
-        /// A `FLUSHALL` or `FLUSHDB` has removed keys in a cluster with an archive. It ends when a
-        /// restore has undone the flush, when an admin dismisses it, or after a day.
+        /// `FLUSHALL` or `FLUSHDB` has deleted keys in a cluster that has an archive. The finding
+        /// ends when a restore has undone the flush, when an admin dismisses the finding, or after
+        /// a day.
         case keysFlushed = "keys_flushed"
-        /// In a cluster with an archive, slots were given to another shard without their keys. It
-        /// ends when they have all been restored as of an earlier moment, when an admin dismisses
-        /// it, or after a day.
+        /// Slots were assigned to another shard without their keys, in a cluster that has an
+        /// archive. The finding ends when all these slots have been restored to an earlier time,
+        /// when an admin dismisses the finding, or after a day.
         case slotsEmptied = "slots_emptied"
-        /// A shard that had keys got a primary without them, for example after a restart with
-        /// `--persistence none` when no replica could take over. It ends when the slots have been
-        /// restored as of an earlier moment, when an admin dismisses it, or after a day.
+        /// A shard has lost its keys because its new primary started empty, for example after a
+        /// restart with `--persistence none` when no replica could take over. The finding ends when
+        /// the slots have been restored to an earlier time, when an admin dismisses the finding, or
+        /// after a day.
         case shardRestartedEmpty = "shard_restarted_empty"
-        /// A node has set aside keys or writes that no other node is known to hold. It ends when
-        /// the entry is removed. At most four entries of a node are shown at a time. It also
-        /// appears while a full or failing disk keeps a node from setting orphaned keys aside.
+        /// A node has saved keys or writes to recovery files, because they may exist on no other
+        /// node. The finding ends when you delete the entry. At most four entries are shown for
+        /// each node. The finding also appears while a full or failing disk prevents a node from
+        /// saving orphaned keys.
         case dataSetAside = "data_set_aside"
-        /// Automatic failovers are turned off in the cluster's settings.
+        /// Automatic failover is turned off in the cluster's settings.
         case failoverDisabled = "failover_disabled"
-        /// An operator has paused automatic failovers.
+        /// An operator has paused automatic failover.
         case failoverPaused = "failover_paused"
-        /// The answering node is on its way into another cluster.
+        /// The node that you asked is in the process of joining another cluster.
         case joining
-        /// The check `disk_space` of a node fails.
+        /// A node is running out of disk space, so its check `disk_space` fails.
         case diskNearlyFull = "disk_nearly_full"
-        /// The check `memory` of a node fails: its keys take 98 % of `--max-memory`.
+        /// A node's keys take up 98 % of `--max-memory`, so its check `memory` fails.
         case memoryNearlyFull = "memory_nearly_full"
-        /// The check `certificate_accepted` of a node fails, so new TLS connections to it fail. Its
-        /// certificate or an issuer has expired or is not valid yet, the certificate does not cover
-        /// the announced host, is not for servers or has a weak key, or no CA for client
-        /// certificates is valid.
+        /// New TLS connections to a node fail, as does its check `certificate_accepted`. The node's
+        /// certificate or one of its issuers may have expired or not be valid yet. The certificate
+        /// may also not cover the announced host, not be meant for servers, or have a weak key.
+        /// Another cause is that none of the CAs for client certificates is valid.
         case certificateRejected = "certificate_rejected"
-        /// The check `certificate` of a node fails: a certificate expires soon, one that clients do
-        /// not need has expired, or the node has refused a renewal.
+        /// A node's certificate expires soon, a certificate that clients do not need has expired,
+        /// or the node has refused a renewed certificate. The node's check `certificate` fails.
         case certificateExpiring = "certificate_expiring"
-        /// Some nodes lack a kind of port, plain or with TLS, that others have. Clients that are
-        /// redirected to them cannot connect.
+        /// Some nodes have a plaintext port or a TLS port that other nodes lack. Clients cannot
+        /// connect when they are redirected to a node without their kind of port.
         case mixedTLS = "mixed_tls"
         /// Several live nodes announce the same address to Redis clients, so redirects and Sentinel
         /// send clients to the wrong node.
         case clientAddressShared = "client_address_shared"
-        /// Some nodes serve clients that have no credentials, and not only on loopback.
+        /// Some nodes accept clients without authentication, and are listening on more than the
+        /// loopback interface.
         case noCredentials = "no_credentials"
-        /// Another check of a node's `/readyz` has failed for five seconds.
+        /// One of a node's readiness checks (`/readyz`) has been failing for five seconds, and no
+        /// more specific finding covers that check.
         case nodeCheckFailed = "node_check_failed"
-        /// The cluster's `lease_ms` is less than three election timeouts of a node. The loss of the
-        /// leader can stop all shards until the next election ends.
+        /// The cluster's `lease_ms` is less than three times a node's election timeout. If the
+        /// leader fails, all shards may stop serving until a new leader is elected.
         case leaseTooShort = "lease_too_short"
-        /// Within ten minutes, three stalls of a node or three renewals of its lease have each
-        /// taken more than half of the lease. Slightly longer ones cause needless failovers.
+        /// Three times within ten minutes, a node has stalled, or has waited for its lease to be
+        /// renewed, for more than half of the lease. Slightly longer delays would cause unnecessary
+        /// failovers.
         case leaseAtRisk = "lease_at_risk"
-        /// Several nodes stall or lack CPU time, so the cluster has raised the lease above
-        /// `lease_ms`. A failover from a lost machine takes longer until the lease is back.
+        /// Several nodes are stalling or lack CPU time, so the cluster has raised the lease above
+        /// `lease_ms`. Until the lease returns to normal, a failover from a lost machine takes
+        /// longer.
         case leaseRaised = "lease_raised"
-        /// The clock of a node is more than a second away from the median of all clocks. Keys and
-        /// tokens expire by these clocks.
+        /// A node's clock differs by more than a second from the median of all nodes' clocks. This
+        /// matters because the clocks determine when keys and tokens expire.
         case clockSkew = "clock_skew"
-        /// The members run different releases.
+        /// The nodes run different releases of ember-cluster.
         case mixedVersions = "mixed_versions"
-        /// Members that are alive have sent no report, so their findings are missing.
+        /// Some running nodes have not sent their status reports, so their findings are missing
+        /// from the list.
         case reportsMissing = "reports_missing"
 
         /// Whether the rule reads the reports of the members.
