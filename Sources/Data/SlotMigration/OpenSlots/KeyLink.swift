@@ -266,7 +266,7 @@ extension BodyReader {
             // The source would close the slot without these keys.
             guard keys.isEmpty || !isEmpty else {
                 throw .malformed(
-                    "the migration source reported a slot as empty, but also sent keys for it")
+                    "the migration target reported a slot as empty, but also sent keys for it")
             }
             guard Set(keys.map(\.key)).count == keys.count else {
                 throw .malformed("duplicate key")
