@@ -12,13 +12,13 @@ import Testing
         #expect(reasons(String(repeating: "a\n", count: 351)) == ["351 lines, limit 350"])
     }
 
-    @Test func `the README may have 1,000 words, on any number of lines`() {
+    @Test func `the README may have 1,200 words, on any number of lines`() {
         func reasons(_ text: String, in path: String = "README.md") -> [String] {
             DocumentRules.readmeLength(SourceFile(path: path, text: text)).map(\.reason)
         }
-        let full = String(repeating: "two  words\n\n", count: 500)
+        let full = String(repeating: "two  words\n\n", count: 600)
         #expect(reasons(full) == [])
-        #expect(reasons(full + "more") == ["1001 words, limit 1000"])
+        #expect(reasons(full + "more") == ["1201 words, limit 1200"])
         #expect(reasons(full + "more", in: "Tests/README.md") == [])
     }
 

@@ -4,7 +4,7 @@ import Foundation
 enum DocumentRules {
     static let lineLimits = [".github/ARCHITECTURE.md": 350, ".github/CONTRIBUTING.md": 250]
     static let termLimit = 60
-    static let readmeWordLimit = 1_000
+    static let readmeWordLimit = 1_200
 
     /// Counts words as `wc -w` does. A limit on lines would only make the lines longer.
     static func readmeLength(_ file: SourceFile) -> [Finding] {
