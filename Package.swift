@@ -160,7 +160,7 @@ let control: [Target] = [
             "NodeDriver", "ClusterService",
         ]),
     Layer.control.tests(
-        "ScenarioTests", ["EmberCluster", "RaftConsensus"], exclude: ["Transcripts"]),
+        "RaftTranscriptTests", ["EmberCluster", "RaftConsensus"], exclude: ["Transcripts"]),
     // Values of every kind that is ever written, for the tests and the fuzzers.
     .target(
         name: "WireSpecimens",
@@ -430,12 +430,12 @@ let checks: [Target] = [
             "KeyImport", "Keyspace", "ShardReplication", "SlotMigration", "WireSpecimens",
             "RDBSpecimens", "LuaSandbox", "DataPath", "CommandGrammar", "RDBFormat",
             "KeyArchive", "ArchiveReplay", "ArchiveKit", "TestKit",
-        ], path: "Tests/Fuzzing", swiftSettings: strict),
+        ], path: "Tests/ember-fuzz", swiftSettings: strict),
     .testTarget(
         name: "FuzzingTests",
         dependencies: ["EmberCluster", "RaftConsensus", "DurableLog", "ember-fuzz"],
         swiftSettings: strict),
-    // Compares a node with redis-server; Tests/Clients/test_differential.py runs it.
+    // Compares a node with redis-server; Tests/System/Clients/test_differential.py runs it.
     .executableTarget(
         name: "ember-differential", dependencies: ["CommandGrammar", "TestKit"],
         path: "Tests/Data/Differential", swiftSettings: strict),

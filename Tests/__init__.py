@@ -1,1 +1,1 @@
-"""The tests and benchmarks in Python. `Tests/long` and `Tests/Benchmarks/run` start them."""
+"""The tests and benchmarks in Python. `Tests/System/long` and `Tests/Benchmarks/run` start them."""

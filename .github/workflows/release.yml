@@ -28,8 +28,8 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
       - run: deploy/release --tag "$GITHUB_REF_NAME"
-      - run: Tests/Packaging/tarball .build/dist/*.tar.gz
-      - run: Tests/Packaging/systems .build/dist/*.tar.gz
+      - run: Tests/System/Packaging/tarball .build/dist/*.tar.gz
+      - run: Tests/System/Packaging/systems .build/dist/*.tar.gz
       - uses: actions/upload-artifact@v5
         with:
           name: release

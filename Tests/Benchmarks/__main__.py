@@ -11,8 +11,8 @@ import sys
 
 from Tests.Benchmarks.benchmark import Options, load
 from Tests.Benchmarks.table import Table
-from Tests.Harness.servers import DEFAULT_TIMINGS, Node
-from Tests.Harness.tools import Failure, on_termination
+from Tests.System.Support.servers import DEFAULT_TIMINGS, Node
+from Tests.System.Support.tools import Failure, on_termination
 
 NAMES = """archive backups cache connections control datatypes endurance failovers fairness
     impairments imports instructions large-database large-values memory messages moves ports

@@ -16,12 +16,12 @@ import time
 from Tests.Benchmarks import instructions
 from Tests.Benchmarks.backups import VALUE_BYTES, fill, watch_growth
 from Tests.Benchmarks.benchmark import Benchmark, in_turn
-from Tests.Harness.buckets import Bucket, BucketCluster, BucketProxy
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import Repeater, wait_until
-from Tests.Harness.resp import load, request_rate
-from Tests.Harness.servers import Peer
-from Tests.Harness.tools import product, report, run
+from Tests.System.Support.buckets import Bucket, BucketCluster, BucketProxy
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import Repeater, wait_until
+from Tests.System.Support.resp import load, request_rate
+from Tests.System.Support.servers import Peer
+from Tests.System.Support.tools import product, report, run
 
 INSTRUCTION_RATIO_MIN = 0.953
 EXTRA_MB_MAX = 64

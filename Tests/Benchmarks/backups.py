@@ -12,10 +12,10 @@ import tempfile
 import time
 
 from Tests.Benchmarks.benchmark import Benchmark, turns
-from Tests.Harness.cluster import Cluster, PeerCluster
-from Tests.Harness.processes import Repeater
-from Tests.Harness.resp import Router
-from Tests.Harness.tools import report, run
+from Tests.System.Support.cluster import Cluster, PeerCluster
+from Tests.System.Support.processes import Repeater
+from Tests.System.Support.resp import Router
+from Tests.System.Support.tools import report, run
 
 SPEED_RATIO_MIN, SPEED_RATIO_AIM = 0.8, 2
 EXTRA_MB_MAX = 64

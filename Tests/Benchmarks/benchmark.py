@@ -6,9 +6,9 @@ import os
 import pathlib
 import time
 
-from Tests.Harness.processes import entered
-from Tests.Harness.servers import Node, Peer
-from Tests.Harness.tools import name_of, programs_in, redis_server, report, valkey_server
+from Tests.System.Support.processes import entered
+from Tests.System.Support.servers import Node, Peer
+from Tests.System.Support.tools import name_of, programs_in, redis_server, report, valkey_server
 
 NODE = "ember-node"
 # The options that take a number, with `--small`.

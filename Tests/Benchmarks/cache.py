@@ -10,9 +10,9 @@ import random
 import socket
 
 from Tests.Benchmarks.benchmark import Benchmark, lone_servers, turns
-from Tests.Harness.processes import entered
-from Tests.Harness.resp import exchange
-from Tests.Harness.tools import Failure, report
+from Tests.System.Support.processes import entered
+from Tests.System.Support.resp import exchange
+from Tests.System.Support.tools import Failure, report
 
 RATIO_MIN = 0.97
 # The maxmemory of redis-server, in bytes. It holds about a sixth of the keys.

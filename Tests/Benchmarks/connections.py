@@ -11,10 +11,10 @@ import socket
 import time
 
 from Tests.Benchmarks.benchmark import Benchmark, turns
-from Tests.Harness.resp import encode
-from Tests.Harness.servers import Node
-from Tests.Harness.tools import Failure
-from Tests.Harness.workloads import Visitor
+from Tests.System.Support.resp import encode
+from Tests.System.Support.servers import Node
+from Tests.System.Support.tools import Failure
+from Tests.System.Support.workloads import Visitor
 
 CONNECTIONS, PACE_SECONDS = 10_000, 0.001
 QUERIES = ("order_by=commands", "order_by=idle&top_count=200", "group_by=host",

@@ -24,11 +24,11 @@ import time
 import redis
 
 from Tests.Benchmarks.benchmark import Benchmark, cpu_percents, turns
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import (
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import (
     HOST, REFUSALS, Process, Repeater, entered, free_ports, wait_until)
-from Tests.Harness.resp import Refusal, request_rate
-from Tests.Harness.tools import Failure, attempt, product, report, run
+from Tests.System.Support.resp import Refusal, request_rate
+from Tests.System.Support.tools import Failure, attempt, product, report, run
 
 COMMIT_TO_FLUSH_MAX = 2.0
 COMMITS_PER_SECOND_MIN = 10_000

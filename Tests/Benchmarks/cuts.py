@@ -7,9 +7,9 @@ import statistics
 import time
 
 from Tests.Benchmarks.benchmark import turns
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import wait_until
-from Tests.Harness.workloads import KEYS, Writer
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import wait_until
+from Tests.System.Support.workloads import KEYS, Writer
 
 PAUSE = 0.001
 # How long the client that measures the outage waits for a reply. It limits how exact that is.

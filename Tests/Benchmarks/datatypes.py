@@ -13,8 +13,8 @@ import statistics
 import time
 
 from Tests.Benchmarks.benchmark import NODE, Benchmark, alternating, lone_servers, turns
-from Tests.Harness.resp import pipelines, request_rate, send
-from Tests.Harness.tools import report
+from Tests.System.Support.resp import pipelines, request_rate, send
+from Tests.System.Support.tools import report
 
 ELEMENTS = 2_000_000
 # We may take so many times the memory of the best peer.

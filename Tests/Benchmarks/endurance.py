@@ -24,11 +24,11 @@ import time
 
 from Tests.Benchmarks.benchmark import Benchmark, turns
 from Tests.Benchmarks.phases import measure_phases
-from Tests.Harness.cluster import SHARDS, Cluster
-from Tests.Harness.processes import Process, end, entered, wait_until
-from Tests.Harness.resp import Router, load
-from Tests.Harness.tools import report
-from Tests.Harness.workloads import KEYS, Ledger, writers
+from Tests.System.Support.cluster import SHARDS, Cluster
+from Tests.System.Support.processes import Process, end, entered, wait_until
+from Tests.System.Support.resp import Router, load
+from Tests.System.Support.tools import report
+from Tests.System.Support.workloads import KEYS, Ledger, writers
 
 # How long a process stays stopped, at most.
 STOP_SECONDS = 2

@@ -27,12 +27,12 @@ import time
 from Tests.Benchmarks.benchmark import Benchmark, baseline, in_turn
 from Tests.Benchmarks.cuts import (
     cut_repeatedly, key_of_follower, key_of_leader, measure_cuts, measure_short_lease)
-from Tests.Harness.cluster import SHARDS, Cluster, PeerCluster
-from Tests.Harness.processes import HOST, Process, end, entered, wait_until
-from Tests.Harness.resp import SentinelClient, request_rate
-from Tests.Harness.servers import Peer, PeerSentinel
-from Tests.Harness.tools import Failure, report
-from Tests.Harness.workloads import Writer, writers
+from Tests.System.Support.cluster import SHARDS, Cluster, PeerCluster
+from Tests.System.Support.processes import HOST, Process, end, entered, wait_until
+from Tests.System.Support.resp import SentinelClient, request_rate
+from Tests.System.Support.servers import Peer, PeerSentinel
+from Tests.System.Support.tools import Failure, report
+from Tests.System.Support.workloads import Writer, writers
 
 # Milliseconds without writes: the median, and the longest.
 BARS = {"killed": (200, 1_500), "stopped": (2_000, 3_000)}

@@ -23,12 +23,12 @@ import statistics
 import time
 
 from Tests.Benchmarks.benchmark import Benchmark, in_turn, peers
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import free_ports, wait_until
-from Tests.Harness.resp import encode
-from Tests.Harness.servers import HTTP_OFFSET, Node, Peer, credentials
-from Tests.Harness.tools import Failure
-from Tests.Harness.workloads import Visitor
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import free_ports, wait_until
+from Tests.System.Support.resp import encode
+from Tests.System.Support.servers import HTTP_OFFSET, Node, Peer, credentials
+from Tests.System.Support.tools import Failure
+from Tests.System.Support.workloads import Visitor
 
 # None stands for a node. The other subject is the program of the control.
 OURS = None

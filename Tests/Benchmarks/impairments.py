@@ -37,12 +37,12 @@ import time
 from typing import NamedTuple
 
 from Tests.Benchmarks.benchmark import Benchmark, turns
-from Tests.Harness.hosted import HostedCluster, write_megabytes
-from Tests.Harness.processes import REFUSALS, Repeater, entered, wait_until
-from Tests.Harness.resp import slot_of
-from Tests.Harness.tools import Failure, Unavailable, attempt, report
-from Tests.Harness.workloads import KEYS, Ledger, Write, writers
-from Tests.Harness.zones import seconds_of
+from Tests.System.Support.hosted import HostedCluster, write_megabytes
+from Tests.System.Support.processes import REFUSALS, Repeater, entered, wait_until
+from Tests.System.Support.resp import slot_of
+from Tests.System.Support.tools import Failure, Unavailable, attempt, report
+from Tests.System.Support.workloads import KEYS, Ledger, Write, writers
+from Tests.System.Support.zones import seconds_of
 
 # Clients have recovered when the p99 of their latency is under the bar for a whole window.
 LATENCY_BAR_MS, WINDOW_SECONDS = 10, 3

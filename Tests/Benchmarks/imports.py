@@ -6,11 +6,11 @@ exports the same keys to an empty redis-server.
 import random
 
 from Tests.Benchmarks.benchmark import Benchmark, turns
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import Repeater
-from Tests.Harness.resp import Router, load
-from Tests.Harness.servers import Peer
-from Tests.Harness.tools import report
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import Repeater
+from Tests.System.Support.resp import Router, load
+from Tests.System.Support.servers import Peer
+from Tests.System.Support.tools import report
 
 KEYS_PER_SECOND_MIN = 200_000
 # The speed of an export, as a share of that of the import in the same round.

@@ -10,9 +10,9 @@ import re
 import socket
 
 from Tests.Benchmarks.benchmark import Benchmark
-from Tests.Harness.resp import pipelines
-from Tests.Harness.servers import Node
-from Tests.Harness.tools import Failure, product, require_swift, run
+from Tests.System.Support.resp import pipelines
+from Tests.System.Support.servers import Node
+from Tests.System.Support.tools import Failure, product, require_swift, run
 
 KEYS = 4_000
 # A timer that fires during a sample can add a fifth to it, so the smallest sample counts.

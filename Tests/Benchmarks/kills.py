@@ -15,10 +15,10 @@ import time
 
 from Tests.Benchmarks.benchmark import peers
 from Tests.Benchmarks.pairs import Pair, key_format, write
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import BUS_OFFSET, wait_until
-from Tests.Harness.tools import Failure, report, run
-from Tests.Harness.workloads import KEYS
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import BUS_OFFSET, wait_until
+from Tests.System.Support.tools import Failure, report, run
+from Tests.System.Support.workloads import KEYS
 
 # Clients, and the length of their pipelines.
 LOADS = {"one client": (1, 1), "50 clients, P=16": (50, 16)}

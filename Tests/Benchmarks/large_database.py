@@ -19,11 +19,11 @@ import time
 
 from Tests.Benchmarks.benchmark import Benchmark
 from Tests.Benchmarks.large_values import HOLD_MS_MAX, STEP_SECONDS_MAX
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import Repeater, wait_until
-from Tests.Harness.resp import encode, exchange, send
-from Tests.Harness.servers import GENEROUS_TIMEOUTS
-from Tests.Harness.tools import Failure, report
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import Repeater, wait_until
+from Tests.System.Support.resp import encode, exchange, send
+from Tests.System.Support.servers import GENEROUS_TIMEOUTS
+from Tests.System.Support.tools import Failure, report
 
 WRITES_PER_SECOND = 50_000
 GROWTH_PERCENT_MAX = 25

@@ -14,11 +14,11 @@ import statistics
 import time
 
 from Tests.Benchmarks.benchmark import Benchmark
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import end, wait_until
-from Tests.Harness.resp import load, tags
-from Tests.Harness.tools import Failure, report
-from Tests.Harness.workloads import Writer
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import end, wait_until
+from Tests.System.Support.resp import load, tags
+from Tests.System.Support.tools import Failure, report
+from Tests.System.Support.workloads import Writer
 
 # In slot 0.
 KEY = tags(1)[0].encode()

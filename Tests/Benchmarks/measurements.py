@@ -16,8 +16,8 @@ from typing import NamedTuple
 
 from Tests.Benchmarks.benchmark import Benchmark, Options, load, peers
 from Tests.Benchmarks.table import Result, Table, number
-from Tests.Harness.processes import REFUSALS
-from Tests.Harness.tools import REPOSITORY, Failure, report
+from Tests.System.Support.processes import REFUSALS
+from Tests.System.Support.tools import REPOSITORY, Failure, report
 
 KILLS = 20
 # Of the commands in which a round is one failure.

@@ -13,10 +13,10 @@ import itertools
 import time
 
 from Tests.Benchmarks.benchmark import Benchmark
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import wait_until
-from Tests.Harness.resp import SLOTS, load, slot_of
-from Tests.Harness.tools import Failure, report
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import wait_until
+from Tests.System.Support.resp import SLOTS, load, slot_of
+from Tests.System.Support.tools import Failure, report
 
 # Resident memory may peak at so many times the limit, and the process takes some MB more.
 FACTOR_MAX, FACTOR_AIM, PROCESS_MB = 1.25, 1.1, 80

@@ -11,10 +11,10 @@ import socket
 import time
 
 from Tests.Benchmarks.benchmark import NODE, Benchmark, on_new_servers
-from Tests.Harness.cluster import Cluster, PeerCluster
-from Tests.Harness.processes import BUS_OFFSET, entered
-from Tests.Harness.resp import encode, request_rate
-from Tests.Harness.tools import Failure, run
+from Tests.System.Support.cluster import Cluster, PeerCluster
+from Tests.System.Support.processes import BUS_OFFSET, entered
+from Tests.System.Support.resp import encode, request_rate
+from Tests.System.Support.tools import Failure, run
 
 CHANNEL, MESSAGE = "news", "x" * 64
 DELIVERY = encode([b"message", CHANNEL.encode(), MESSAGE.encode()])

@@ -15,11 +15,11 @@ import statistics
 import time
 
 from Tests.Benchmarks.benchmark import Benchmark, alternating, turns
-from Tests.Harness.cluster import Cluster, PeerCluster
-from Tests.Harness.processes import wait_until
-from Tests.Harness.resp import load, tags
-from Tests.Harness.tools import Failure, Unavailable, report, run, valkey_server
-from Tests.Harness.workloads import KEYS_PER_SLOT, Visitor, fill_slots
+from Tests.System.Support.cluster import Cluster, PeerCluster
+from Tests.System.Support.processes import wait_until
+from Tests.System.Support.resp import load, tags
+from Tests.System.Support.tools import Failure, Unavailable, report, run, valkey_server
+from Tests.System.Support.workloads import KEYS_PER_SLOT, Visitor, fill_slots
 
 RESHARD_SLOTS, MIGRATION_SLOTS, SMALL_SLOTS = 200, 1_000, 10
 MIGRATION_RATIO_MIN = 8.0

@@ -6,10 +6,10 @@ import select
 import socket
 import time
 
-from Tests.Harness.cluster import Group
-from Tests.Harness.processes import wait_until
-from Tests.Harness.servers import Node, Peer
-from Tests.Harness.tools import report
+from Tests.System.Support.cluster import Group
+from Tests.System.Support.processes import wait_until
+from Tests.System.Support.servers import Node, Peer
+from Tests.System.Support.tools import report
 
 
 class Pair(Group):

@@ -5,12 +5,12 @@ import time
 
 import redis
 
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.migrations import HALVES, MOVING_SLOTS, VICTIMS, rounds
-from Tests.Harness.processes import Repeater, entered, wait_until
-from Tests.Harness.resp import Client, Refusal, Unreachable, tags
-from Tests.Harness.tools import Failure, report
-from Tests.Harness.workloads import KEYS_PER_SLOT, fill_slots
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.migrations import HALVES, MOVING_SLOTS, VICTIMS, rounds
+from Tests.System.Support.processes import Repeater, entered, wait_until
+from Tests.System.Support.resp import Client, Refusal, Unreachable, tags
+from Tests.System.Support.tools import Failure, report
+from Tests.System.Support.workloads import KEYS_PER_SLOT, fill_slots
 
 CLIENTS = 8
 PAUSE = 0.001

@@ -22,11 +22,11 @@ import time
 import urllib.request
 
 from Tests.Benchmarks.benchmark import Benchmark, cpu_percents, in_turn
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import HOST, Process, Repeater, free_ports, wait_until
-from Tests.Harness.resp import request_rate
-from Tests.Harness.servers import Node, Peer, credentials, with_secret, with_tls
-from Tests.Harness.tools import Failure, run
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import HOST, Process, Repeater, free_ports, wait_until
+from Tests.System.Support.resp import request_rate
+from Tests.System.Support.servers import Node, Peer, credentials, with_secret, with_tls
+from Tests.System.Support.tools import Failure, run
 
 # By the length of the pipeline.
 RESP_RATIO_MIN = {1: 0.9, 16: 1.15}

@@ -12,11 +12,11 @@ import statistics
 import time
 
 from Tests.Benchmarks.benchmark import Benchmark
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import Process, wait_until
-from Tests.Harness.servers import with_token
-from Tests.Harness.tools import Failure, report
-from Tests.Harness.workloads import fill_slots
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.processes import Process, wait_until
+from Tests.System.Support.servers import with_token
+from Tests.System.Support.tools import Failure, report
+from Tests.System.Support.workloads import fill_slots
 
 CHANGE_MS_MAX = 1_000
 # They get 100 keys each.

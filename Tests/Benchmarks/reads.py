@@ -6,7 +6,7 @@ One of the nodes answers GET at 64 keep-alive connections. The reference of each
 
 from Tests.Benchmarks.benchmark import Benchmark, in_turn
 from Tests.Benchmarks.ports import HTTP_SECONDS, wrk
-from Tests.Harness.cluster import Cluster
+from Tests.System.Support.cluster import Cluster
 
 # The bar of each path.
 RATIO_MIN = {"/v1/nodes": 0.5, "/v1/cluster": 0.5, "/v1/shards": None, "/metrics": None}

@@ -31,10 +31,10 @@ import time
 from Tests.Benchmarks.benchmark import NODE, Benchmark, in_turn, peers, turns
 from Tests.Benchmarks.kills import measure_kills
 from Tests.Benchmarks.pairs import Pair, write
-from Tests.Harness.processes import entered, wait_until
-from Tests.Harness.resp import encode, load, pipelines, request_rate, send
-from Tests.Harness.tools import run, valkey_server
-from Tests.Harness.workloads import Visitor
+from Tests.System.Support.processes import entered, wait_until
+from Tests.System.Support.resp import encode, load, pipelines, request_rate, send
+from Tests.System.Support.tools import run, valkey_server
+from Tests.System.Support.workloads import Visitor
 
 # Requests of one run, the floor and the aim; by the length of the pipeline.
 ASYNC = {1: (150_000, 0.8, 1.0), 16: (1_000_000, 1.0, 1.4)}

@@ -3,8 +3,8 @@ connections, without and with pipelining.
 """
 
 from Tests.Benchmarks.benchmark import NODE, Benchmark, on_new_servers
-from Tests.Harness.resp import request_rate
-from Tests.Harness.tools import Failure
+from Tests.System.Support.resp import request_rate
+from Tests.System.Support.tools import Failure
 
 RATIO_MIN, RATIO_AIM = 0.8, 1.2
 # By the length of the pipeline.

@@ -15,7 +15,7 @@ with stalls, and --seed chooses another course of events.
 """
 
 from Tests.Benchmarks.benchmark import Benchmark
-from Tests.Harness.tools import Failure, product, run_visibly
+from Tests.System.Support.tools import Failure, product, run_visibly
 
 COMMANDS = {"elections": ["ember-sim", "bars"],
             "mass-failure": ["ember-sim", "bars", "--shards", 500],

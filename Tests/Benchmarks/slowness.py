@@ -27,8 +27,8 @@ import time
 from typing import NamedTuple
 
 from Tests.Benchmarks.benchmark import Benchmark
-from Tests.Harness.cluster import Cluster
-from Tests.Harness.culprits import (
+from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.culprits import (
     InnocentClient,
     flood,
     huge_reads,
@@ -36,10 +36,10 @@ from Tests.Harness.culprits import (
     slow_script,
     tags_at,
 )
-from Tests.Harness.machines import LibraryFaults
-from Tests.Harness.processes import Repeater, entered, wait_until
-from Tests.Harness.resp import request_rate
-from Tests.Harness.tools import Failure, report
+from Tests.System.Support.machines import LibraryFaults
+from Tests.System.Support.processes import Repeater, entered, wait_until
+from Tests.System.Support.resp import request_rate
+from Tests.System.Support.tools import Failure, report
 
 COMPARED_ABOVE_MS, FACTOR_BAR = 20, 2
 # In seconds.

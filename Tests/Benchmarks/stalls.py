@@ -45,12 +45,12 @@ import redis
 
 from Tests.Benchmarks.benchmark import Benchmark, baseline, cpu_percents, peers
 from Tests.Benchmarks.impairments import choose_primary, moment_of
-from Tests.Harness.cgroups import sharing_cpu
-from Tests.Harness.cluster import Cluster, PeerCluster
-from Tests.Harness.hosted import DEFAULT_LEASE_MS, HostedCluster, summary
-from Tests.Harness.processes import REFUSALS, Repeater, entered, paused_together, stalling
-from Tests.Harness.tools import Failure, Unavailable, report
-from Tests.Harness.workloads import Ledger, writers
+from Tests.System.Support.cgroups import sharing_cpu
+from Tests.System.Support.cluster import Cluster, PeerCluster
+from Tests.System.Support.hosted import DEFAULT_LEASE_MS, HostedCluster, summary
+from Tests.System.Support.processes import REFUSALS, Repeater, entered, paused_together, stalling
+from Tests.System.Support.tools import Failure, Unavailable, report
+from Tests.System.Support.workloads import Ledger, writers
 
 # In seconds.
 REPLY_TIMEOUT, WRITE_INTERVAL = 5, 0.1

@@ -2,7 +2,8 @@ import TestKit
 import Testing
 
 extension RealProcesses {
-    /// Exports to Debian's Redis 7.0. `Tests/Clients/test_export.py` has other targets, and faults.
+    /// Exports to Debian's Redis 7.0. `Tests/System/Clients/test_export.py` has other targets, and
+    /// faults.
     @Suite struct Export {
         private let imports = Import()
         private let override = "?override=loses_keys"

@@ -2,7 +2,7 @@ import TestKit
 import Testing
 
 extension RealProcesses {
-    /// `Tests/Clients/test_spec.py` has the long runs.
+    /// `Tests/System/Clients/test_spec.py` has the long runs.
     @Suite struct Repair {
         @Test func `a spare replaces a primary that is lost for good`() async throws {
             try await withShard(replicaCount: 1) { nodes in

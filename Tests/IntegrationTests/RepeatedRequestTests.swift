@@ -4,7 +4,7 @@ import Testing
 
 extension RealProcesses {
     @Suite struct RepeatedRequests {
-        /// `Tests/Clients/test_contract.py` sets more.
+        /// `Tests/System/Clients/test_contract.py` sets more.
         private let rounds =
             ProcessInfo.processInfo.environment["EMBER_TEST_ROUNDS"].flatMap { Int($0) } ?? 3
 

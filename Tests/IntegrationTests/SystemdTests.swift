@@ -4,7 +4,7 @@ import TestKit
 import Testing
 
 extension RealProcesses {
-    /// `Tests/Packaging/first-day` runs the unit itself.
+    /// `Tests/System/Packaging/first-day` runs the unit itself.
     @Suite struct Systemd {
         @Test(arguments: [false, true])
         func `a node reports its start, its role and its stop`(isAbstract: Bool) async throws {

@@ -1,5 +1,5 @@
-// These planted bugs prove that Tests/Robustness would find real ones. They are in the code that
-// the simulator replaces. Without the condition EMBER_MUTANTS, which only Tests/Mutants builds
+// These planted bugs prove that Tests/System/Robustness would find real ones. They are in the code
+// that the simulator replaces. Without the condition EMBER_MUTANTS, which only Tests/Mutants builds
 // with, ``RuntimeMutant/isPlanted`` is the constant `false`, and the environment is never read.
 
 import Glibc

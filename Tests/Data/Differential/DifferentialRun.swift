@@ -1,4 +1,5 @@
-// Compares a real node with redis-server, over sockets. Tests/Clients/test_differential.py runs it.
+// Compares a real node with redis-server, over sockets.
+// Tests/System/Clients/test_differential.py runs it.
 //
 //   ember-differential [--databases] NODE REDIS_SERVER REQUESTS SEED [FAMILY…]
 //

@@ -9,7 +9,7 @@ import Testing
 /// Random requests get the replies of `redis-server`, and leave the same data.
 ///
 /// `EMBER_TEST_ROUNDS` makes the runs longer, and `EMBER_TEST_SEED` makes other ones.
-/// `Tests/Clients/test_differential.py` does the same with a real node.
+/// `Tests/System/Clients/test_differential.py` does the same with a real node.
 @Suite struct DifferentialTests {
     @Test func keys() throws { try expectSameReplies(.keys) }
     @Test func bits() throws { try expectSameReplies(.bits) }

@@ -172,12 +172,12 @@ func run(
     return Output(ending: ending, text: files[1].text, errors: files[2].text)
 }
 
-/// Runs a program of the Python package, from `Tests/Clients`.
+/// Runs a program of the Python package, from `Tests/System/Clients`.
 func runPython(
     _ name: String, _ arguments: [String], within limit: Duration = programTimeout
 ) async throws -> Output {
     try await run(
-        [Environment.python, "-m", "Tests.Clients.\(name)"] + arguments, in: Repository.root,
+        [Environment.python, "-m", "Tests.System.Clients.\(name)"] + arguments, in: Repository.root,
         within: limit)
 }
 

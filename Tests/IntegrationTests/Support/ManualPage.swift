@@ -238,8 +238,8 @@ struct ManualPage {
         return reports
     }
 
-    /// The headings with commands that a script of `Tests/Packaging` leaves out. Such a script runs
-    /// the commands under a heading with a line `follow [$PAGE] HEADING [MACHINE…]`.
+    /// The headings with commands that a script of `Tests/System/Packaging` leaves out. Such a
+    /// script runs the commands under a heading with a line `follow [$PAGE] HEADING [MACHINE…]`.
     func headings(notFollowedBy script: String) -> [String] {
         let call = #/ *follow (?:"?\$\w+"? )?['"]?(.+?)['"]?(?: \d+)*(?: "s/.*)?/#
         let followed = script.components(separatedBy: "\n")

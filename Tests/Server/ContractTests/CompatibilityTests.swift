@@ -4,7 +4,7 @@ import Testing
 
 /// Refuses changes of the contract that break clients of the stable operations.
 struct CompatibilityTests {
-    private static let fixtures = "Tests/Compatibility"
+    private static let fixtures = "Tests/System/Compatibility"
 
     @Test func `the contract keeps every promise of every release`() throws {
         let present = Baseline(try Contract.load())

@@ -3,7 +3,7 @@ import TestKit
 import Testing
 
 /// The dashboards of `deploy/grafana` and the alert rules agree with the reference of the metrics.
-/// `Tests/Clients/test_monitoring.py` runs their queries on a real Prometheus.
+/// `Tests/System/Clients/test_monitoring.py` runs their queries on a real Prometheus.
 struct DashboardTests {
     private struct Dashboard: Decodable {
         var uid: String

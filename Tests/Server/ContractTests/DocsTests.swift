@@ -2,7 +2,7 @@ import Foundation
 import TestKit
 import Testing
 
-/// The files of `/docs` and of the console. The scripts in `Tests/Browser` try them in a browser.
+/// The files of `/docs` and of the console. `Tests/System/Browser` tries them in a browser.
 @Suite(.serialized) struct DocsTests {
     @Test(arguments: [("/docs", "openapi/docs"), ("/console", "deploy/console")])
     func `every file is served as it is, and may load nothing from another host`(
