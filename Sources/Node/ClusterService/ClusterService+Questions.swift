@@ -178,7 +178,8 @@ extension ClusterService {
         case .keys(let filter, let cursor, let budget):
             return .keys(try await scanHere(filter, from: cursor, budget: budget))
         case .streamEnd(let shard): return .streamEnd(try await leasedPosition(of: shard))
-        case .archive(let question): return .archive(await answer(question))
+        case .archive(let question):
+            return .archive(await ArchiveResponder(service: self).answer(question))
         case .importStatus(let id):
             let state = localReading.view.state
             guard let job = state.jobs[id], job.copyRequest != nil else {

@@ -1,72 +1,16 @@
 // The questions of one node to the others about the archive: for a restore point, and for dry runs.
+// `ArchiveResponder` answers them.
 
 import ArchiveReplay
 import ClusterEngine
 import EmberCluster
 import KeyArchive
 import RDBFormat
-import Synchronization
 
 extension ClusterService {
-    /// The longest that a restore point pauses writes, which matters if a node fails in the middle.
-    private static let pauseLimit = Duration.milliseconds(500)
     /// How often a restore point is attempted. An attempt fails if slots change owners during the
     /// pause, or a primary is late.
     private static let pauseAttemptLimit = 5
-
-    func answer(_ question: ArchiveQuestion) async -> ArchiveAnswer {
-        if question == .run { return reportRun() }
-        do throws(ArchiveError) {
-            let archive = try requireArchive()
-            switch question {
-            case .run: return reportRun()
-            case .catchUp:
-                archive.state.withLock { $0.isAskedToCatchUp = true }
-                return .done
-            case .probe(let name):
-                guard name.hasPrefix(ArchiveNames(of: view.state.id).folder), !name.contains(".")
-                else {
-                    throw .refused(
-                        """
-                        cannot test access to the archive: the test object is outside this \
-                        cluster's folder
-                        """)
-                }
-                try await archive.location.readProbe(name)
-                return .done
-            case .damage: return reportUnrecordedDamage(in: archive)
-            case .outage:
-                archive.state.withLock { [time = now()] in
-                    $0.maintenance.noteReportedOutage(
-                        at: time, interval: archive.settings.scrubInterval)
-                }
-                return .done
-            case .suspect(let name):
-                archive.state.withLock { $0.maintenance.suspect(name) }
-                return .done
-            case .pause(let token):
-                guard await archive.stream.pauseWrites(token, for: Self.pauseLimit) else {
-                    throw .interrupted("the node cannot record a restore point at the moment")
-                }
-                return .done
-            case .mark(let token):
-                guard let cut = await archive.stream.markPoint(token) else {
-                    throw .interrupted(
-                        """
-                        the brief pause of client writes timed out before the restore point was \
-                        recorded
-                        """)
-                }
-                return .cut(cut)
-            case .preview(let request):
-                return await withTaskExecutorPreference(archive.executor) {
-                    await previewHere(request, in: archive)
-                }
-            }
-        } catch {
-            return .failed(error.clusterError)
-        }
-    }
 
     // MARK: Restore points
 
@@ -102,7 +46,7 @@ extension ClusterService {
             {
                 return cuts
             }
-            await control.sleep(for: Self.pauseLimit)
+            await control.sleep(for: ArchiveResponder.pauseLimit)
         }
         throw .notReady("the restore point was not created, because \(blocker)")
     }
@@ -173,53 +117,5 @@ extension ClusterService {
             }
             return try outcome.get()
         }
-    }
-
-    private func previewHere(_ request: RestoreRequest, in archive: NodeArchive) async
-        -> ArchiveAnswer
-    {
-        guard !archive.state.withLock({ exchange(&$0.isPreviewing, with: true) }) else {
-            return .failed(
-                .notReady(
-                    "another restore dry run is still counting keys; retry when it has finished"))
-        }
-        defer { archive.state.withLock { $0.isPreviewing = false } }
-        let view = view
-        let end = deadline(ArchiveQuestion.previewTime)
-        var counted = SlotSet()
-        var counts = ArchiveCounts()
-        do throws(ArchiveError) {
-            let reader = try await reader(of: request.reading, for: request, in: archive)
-            reader.checkpoint = { () throws(ArchiveError) in
-                if end <= now() { throw .interrupted("timed out reading the archive") }
-            }
-            let slots = view.state.slots(servedBy: view.selfID).intersection(request.slots)
-            try await reader.read(slots, matching: request.pattern) { batch in
-                counts.add(await count(batch, replacing: request.onConflict == .replace))
-                counted = counted.union(batch.finished)
-                return true
-            }
-        } catch {
-            await notifyScrubber(of: error)
-            guard case .interrupted = error else { return .failed(error.clusterError) }
-        }
-        return .counts(counted, counts)
-    }
-
-    private func count(_ batch: KeyBatch, replacing: Bool) async -> ArchiveCounts {
-        let time = wallMilliseconds()
-        let alive = batch.keys.filter {
-            !$0.isContinuation && ($0.expiry == 0 || $0.expiry >= time)
-        }
-        let existing = await keys.perform { [keys] in
-            alive.count { keys.describe($0.name, in: $0.database) != nil }
-        }
-        var counts = ArchiveCounts()
-        counts.keyCount = batch.keyCount
-        counts.byteCount = batch.byteCount
-        counts.expiredCount = batch.keyCount - alive.count
-        counts.createdCount = alive.count - existing
-        if replacing { counts.replacedCount = existing } else { counts.keptCount = existing }
-        return counts
     }
 }

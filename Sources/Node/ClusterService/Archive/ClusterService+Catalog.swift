@@ -45,6 +45,21 @@ extension ClusterService {
         }
     }
 
+    /// Notifies the leader's scrubber if the location was unavailable, or if the error names an
+    /// object of this cluster. Should the message get lost, the scrubber finds out in its own time.
+    func notifyScrubber(of error: ArchiveError) async {
+        let view = view
+        if let name = error.damagedObject { suspect(foreignObject: name) }
+        guard let leader = view.leader?.id else { return }
+        if case .unavailable = error {
+            _ = await survey(.archive(.outage), of: [leader], in: view)
+        } else if let name = error.damagedObject,
+            name.hasPrefix(ArchiveNames(of: view.state.id).folder)
+        {
+            _ = await survey(.archive(.suspect(name)), of: [leader], in: view)
+        }
+    }
+
     /// The clusters that have written to the location.
     package func archivedClusters() async throws(ClusterError) -> [ClusterID] {
         try authorize(.admin)
@@ -89,6 +104,15 @@ extension ClusterService {
         return catalog?.applyingRemovals(of: state)
     }
 
+    /// The leader's catalog, if its scrubber has verdicts that no manifest has yet.
+    private func catalogWithUnrecordedDamage() async -> Catalog? {
+        let view = view
+        guard let leader = view.leader?.id else { return nil }
+        let answers = await survey(.archive(.damage), of: [leader], in: view)
+        guard case .archive(.catalog(let catalog))? = answers[leader] else { return nil }
+        return catalog
+    }
+
     /// Waits for a manifest of this cluster that satisfies the condition; nil if none does within a
     /// few seconds.
     func catalog(satisfying claim: (Catalog) -> Bool) async throws(ClusterError) -> Catalog? {
@@ -100,6 +124,13 @@ extension ClusterService {
             await askPrimariesToCatchUp()
             _ = await published.view(by: end) { $0.state.archive.summary.manifest != number }
         }
+    }
+
+    /// Has the primaries write the segments that they have deferred. It does not wait for those.
+    private func askPrimariesToCatchUp() async {
+        let view = view
+        guard view.state.settings.longArchiveInterval != nil else { return }
+        _ = await survey(.archive(.catchUp), of: view.state.shards.map(\.primary), in: view)
     }
 
     /// Finds the backup and the marks of a moment.
@@ -186,6 +217,29 @@ extension ClusterService {
         }
         guard let found else { throw Self.outsideWindow }
         return found
+    }
+
+    /// - Parameter request: Nil to get the keys as the backup has them.
+    func reader(
+        of reading: ArchiveReading, for request: RestoreRequest? = nil, in archive: NodeArchive,
+        isWriting: Bool = false
+    ) async throws(ArchiveError) -> ArchiveReader {
+        guard let catalog = try await archive.location.catalog(of: reading.cluster) else {
+            throw .unavailable(
+                """
+                the node cannot find the archive of cluster \(reading.cluster); all nodes need \
+                the same directory or bucket
+                """)
+        }
+        // A restore that has begun to write has already read all its objects once. If access to one
+        // is refused now, it keeps retrying instead of failing halfway.
+        let location =
+            isWriting ? archive.location : archive.location.detectingRefusals(in: catalog.names)
+        return try await ArchiveReader(
+            reading, in: catalog.applyingRemovals(of: view.state), at: location,
+            archive.settings.reader,
+            seed: control.randomNumber(), into: request == nil ? nil : view.state.settings.keyspace,
+            database: request?.database)
     }
 
     /// The users, functions and settings that belong to the keys of a restore.

@@ -145,13 +145,15 @@ package final class NodeArchive: Sendable {
 }
 
 extension ClusterService {
-    /// Does this node's part of the archive, until the task is cancelled or the node stops.
+    /// Runs the archive's workers on this node, until the task is cancelled or the node stops.
     package func runArchive() async {
         await withTaskExecutorPreference(archive?.executor) {
-            async let streams: Void = archiveStream()
-            async let jobs: Void = workOnArchiveJobs()
-            async let maintenance: Void = maintainArchive()
-            await leadArchive()
+            let uploader = archive.map { SegmentUploader(service: self, archive: $0) }
+            let maintainer = archive.map { ArchiveMaintainer(service: self, archive: $0) }
+            async let streams: Void? = uploader?.run()
+            async let jobs: Void = ArchiveJobWorker(service: self).run()
+            async let maintenance: Void? = maintainer?.run()
+            await ArchiveLeader(service: self).run()
             _ = await (streams, jobs, maintenance)
         }
     }
@@ -169,6 +171,10 @@ extension ClusterService {
     /// Commits an entry of the archive's own work.
     func commitForArchive(_ command: ClusterCommand) async throws(ArchiveError) {
         do { try await acting(for: .node).commit(command) } catch { throw .interrupted("\(error)") }
+    }
+
+    func end(_ job: ArchiveJob, _ status: Job.Status) async throws(ArchiveError) {
+        try await commitForArchive(.endJob(job.id, status, at: wallMilliseconds()))
     }
 
     /// Checks that this node's location has the last manifest, so that the node never writes to

@@ -53,22 +53,3 @@ struct SegmentPace {
         return now < catchUpEnd ? nil : interval
     }
 }
-
-extension ClusterService {
-    /// Has the primaries write the segments that they have deferred. It does not wait for those.
-    func askPrimariesToCatchUp() async {
-        let view = view
-        guard view.state.settings.longArchiveInterval != nil else { return }
-        _ = await survey(.archive(.catchUp), of: view.state.shards.map(\.primary), in: view)
-    }
-
-    /// The age at which the last manifest is replaced although there is no news. While the
-    /// primaries defer their segments, another manifest would not even extend the window.
-    func idleInterval(from last: Catalog, to next: Catalog, in state: ClusterState) -> Duration {
-        let usual = archiveSettings.idleInterval
-        guard let interval = state.settings.longArchiveInterval, next.isSpanOpen,
-            next.window.last?.end == last.window.last?.end
-        else { return usual }
-        return usual + interval
-    }
-}

@@ -1,13 +1,3 @@
-// The leader's loop over the archive (see "The archive" in KeyArchive/DESIGN.md). It writes one
-// numbered chain of manifests, starts the backups that are due, and takes the jobs of the archive
-// through their phases.
-//
-// 1) A leader commits a random number, and is the *writer* until another one does that.
-// 2) It compares the location's last manifest with the log. The location may be one manifest ahead,
-//    if a former writer stopped before recording it. Any other difference means that the archive
-//    has diverged, for example because a clone of the cluster writes to it.
-// 3) It creates the next manifest only if there is none of that number, and then records it.
-
 import ArchiveReplay
 import ClusterEngine
 import EmberCluster
@@ -37,20 +27,31 @@ private struct ManifestWriter {
     var writtenAt: Instant?
 }
 
-extension ClusterService {
+/// The leader's loop over the archive (see "The archive" in KeyArchive/DESIGN.md). It writes one
+/// numbered chain of manifests, starts the backups that are due, and takes the jobs of the archive
+/// through their phases.
+///
+/// 1) A leader commits a random number, and is the *writer* until another one does that.
+/// 2) It compares the location's last manifest with the log. The location may be one manifest
+///    ahead, if a former writer stopped before recording it. Any other difference means that the
+///    archive has diverged, for example because a clone of the cluster writes to it.
+/// 3) It creates the next manifest only if there is none of that number, and then records it.
+struct ArchiveLeader {
+    let service: ClusterService
+
     /// Trouble is reported when it has lasted for so many intervals.
     private static let troubleDelay = 3
 
-    func leadArchive() async {
+    func run() async {
         var writer = ManifestWriter()
-        let hasLocation = archive != nil
-        let interval = archiveSettings.interval
-        while isRunning {
-            let view = await published.view(by: deadline(.seconds(60))) {
+        let hasLocation = service.archive != nil
+        let interval = service.archiveSettings.interval
+        while service.isRunning {
+            let view = await service.published.view(by: service.deadline(.seconds(60))) {
                 $0.leadsArchive(hasLocation: hasLocation)
             }
-            guard view.leadsArchive(hasLocation: hasLocation), isRunning else { continue }
-            let next = deadline(interval)
+            guard view.leadsArchive(hasLocation: hasLocation), service.isRunning else { continue }
+            let next = service.deadline(interval)
             var trouble: ArchiveTrouble?
             do throws(ArchiveError) {
                 await advanceRestores(in: view)
@@ -58,21 +59,23 @@ extension ClusterService {
             } catch {
                 writer.catalog = nil
                 if case .interrupted = error {
-                    await control.sleep(for: interval / 10)
+                    await service.control.sleep(for: interval / 10)
                     continue
                 }
                 trouble = ArchiveTrouble(.unavailable, "node \(view.selfAddress.resp): \(error)")
-                archive?.state.withLock { $0.maintenance.excuseFailures() }
+                service.archive?.state.withLock { $0.maintenance.excuseFailures() }
             }
             if trouble != nil {
-                archive?.state.withLock { [time = now()] in $0.maintenance.outageAt = time }
+                service.archive?.state.withLock { [time = service.now()] in
+                    $0.maintenance.outageAt = time
+                }
             }
             await reviseSummary(as: writer)
             await report(trouble, &writer)
             repeat {
-                await control.sleep(for: interval / 10)
-            } while now() < next && isRunning
-                && !(trouble == nil && self.view.state.awaitsArchiveLeader)
+                await service.control.sleep(for: interval / 10)
+            } while service.now() < next && service.isRunning
+                && !(trouble == nil && service.view.state.awaitsArchiveLeader)
         }
     }
 
@@ -80,73 +83,78 @@ extension ClusterService {
     /// and findings stay true. When the location works again, it undoes any update that no manifest
     /// has confirmed.
     private func reviseSummary(as writer: ManifestWriter) async {
-        let log = view.state.archive
+        let log = service.view.state.archive
         let wasRevised = writer.catalog.flatMap(log.summary.revision) != nil
         guard log.isUnavailable || wasRevised, let number = writer.number,
-            let revised = archive.flatMap(revisedCatalog).flatMap(log.summary.revision)
+            let archive = service.archive,
+            let catalog = ArchiveMaintainer(service: service, archive: archive).revisedCatalog(),
+            let revised = log.summary.revision(by: catalog)
         else { return }
         // If the log refuses it, the next round tries again.
-        try? await commitForArchive(.archive(.revise(revised, by: number)))
+        try? await service.commitForArchive(.archive(.revise(revised, by: number)))
     }
 
     private func report(_ trouble: ArchiveTrouble?, _ writer: inout ManifestWriter) async {
-        let since = writer.troubleSince ?? now()
+        let since = writer.troubleSince ?? service.now()
         writer.troubleSince = trouble == nil ? nil : since
-        let known = view.state.archive.trouble
-        let hasLasted = since.duration(to: now()) >= archiveSettings.interval * Self.troubleDelay
+        let known = service.view.state.archive.trouble
+        let hasLasted =
+            since.duration(to: service.now()) >= service.archiveSettings.interval
+            * Self.troubleDelay
         // Limit the reports, because the text of an error may differ with each attempt, and each
         // report is a log entry.
         guard trouble?.kind != known?.kind || trouble != known && hasLasted,
-            trouble?.kind != .unavailable || hasLasted, view.isLeading
+            trouble?.kind != .unavailable || hasLasted, service.view.isLeading
         else { return }
-        try? await commitForArchive(.archive(.report(trouble)))
-        if trouble != nil { writer.troubleSince = now() }
+        try? await service.commitForArchive(.archive(.report(trouble)))
+        if trouble != nil { writer.troubleSince = service.now() }
     }
 
     /// - Returns: A divergence, or the trouble of a primary.
     private func lead(as writer: inout ManifestWriter) async throws(ArchiveError) -> ArchiveTrouble?
     {
-        let archive = try requireArchive()
-        if writer.number == nil || writer.number != view.state.archive.writers.last {
-            let number = control.randomNumber()
-            try await commitForArchive(.archive(.claim(writer: number)))
+        let archive = try service.requireArchive()
+        if writer.number == nil || writer.number != service.view.state.archive.writers.last {
+            let number = service.control.randomNumber()
+            try await service.commitForArchive(.archive(.claim(writer: number)))
             writer.number = number
             writer.catalog = nil
             writer.swept = nil
-            writer.writtenAt = now()
+            writer.writtenAt = service.now()
             var maintenance = ArchiveMaintenance(writer: number)
             // Have the scrubber read the damaged object again. It may be recorded only in the log,
             // and a listing would not reveal corrupted bytes.
-            if let name = view.state.reportedDamagedObject { maintenance.suspect(name) }
+            if let name = service.view.state.reportedDamagedObject { maintenance.suspect(name) }
             archive.state.withLock { [maintenance] in $0.maintenance = maintenance }
         }
         if writer.catalog == nil, let divergence = try await open(archive, as: &writer) {
-            for job in view.state.archiveJobs where job.request.restore == nil {
+            for job in service.view.state.archiveJobs where job.request.restore == nil {
                 if job.request.backup != nil {
-                    try await end(job, .failed(.unsupported(divergence.message)))
+                    try await service.end(job, .failed(.unsupported(divergence.message)))
                 } else if job.remaining.isEmpty {
-                    try await end(job, .succeeded)
+                    try await service.end(job, .succeeded)
                 }
             }
             return divergence
         }
         // A verification must not wait for a manifest that a full location does not take, because
         // no backup can be deleted while it runs.
-        for job in view.state.archiveJobs where view.state.archive.isUnavailable {
+        for job in service.view.state.archiveJobs where service.view.state.archive.isUnavailable {
             if case .verify = job.request.action, job.remaining.isEmpty {
-                try await end(job, .succeeded)
+                try await service.end(job, .succeeded)
             }
         }
         let (runs, trouble) = await surveyRuns()
         // A verification that finishes during the write must wait for the next manifest to list it.
-        let finished = Set(view.state.archiveJobs.filter { $0.remaining.isEmpty }.map { $0.id })
+        let finished = Set(
+            service.view.state.archiveJobs.filter { $0.remaining.isEmpty }.map { $0.id })
         let catalog = try await writeManifest(with: runs, to: archive, as: &writer)
-        let state = view.state
+        let state = service.view.state
         for job in state.archiveJobs where job.remaining.isEmpty && job.request.restore == nil {
             let isListed =
                 job.request.backup == nil
                 ? finished.contains(job.id) : catalog.backup(job.id) != nil
-            if isListed { try await end(job, .succeeded) }
+            if isListed { try await service.end(job, .succeeded) }
             // An operator who has repaired damaged objects then runs a verification. Recheck the
             // damage now, so that they need not wait for the next scrub.
             if job.request.reading != nil, let damage = catalog.damage.first {
@@ -165,22 +173,25 @@ extension ClusterService {
         _ archive: NodeArchive, as writer: inout ManifestWriter
     ) async throws(ArchiveError) -> ArchiveTrouble? {
         let state: ClusterState
-        do { state = try await linearizableView().state } catch { throw .interrupted("\(error)") }
+        do { state = try await service.linearizableView().state } catch {
+            throw .interrupted("\(error)")
+        }
         var catalog = try await archive.location.catalog(of: state.id) ?? Catalog(of: state.id)
         let known = state.archive.summary
         writer.isAdopted = state.archive.adoptsLocation
         if writer.isAdopted {
-            catalog.adopt(after: known.manifest, at: wallMilliseconds())
+            catalog.adopt(after: known.manifest, at: service.wallMilliseconds())
             try await archive.location.relistBackups(in: &catalog)
         } else if catalog.number == known.manifest + 1,
             state.archive.writers.contains(catalog.writer)
         {
-            writer.writtenAt = now()
+            writer.writtenAt = service.now()
             try await record(catalog, in: archive, as: writer)
         } else if catalog.number != known.manifest || catalog.writer != known.writer {
             // This is no divergence if a newer leader has written manifests while this one was
             // reading.
-            guard (try? await linearizableView())?.state.archive.writers.last == writer.number
+            guard
+                (try? await service.linearizableView())?.state.archive.writers.last == writer.number
             else {
                 throw .interrupted(
                     """
@@ -208,10 +219,10 @@ extension ClusterService {
     }
 
     private func surveyRuns() async -> (runs: [StreamRun], trouble: ArchiveTrouble?) {
-        let view = view
+        let view = service.view
         guard view.state.archivesStreams else { return ([], nil) }
         let primaries = view.state.shards.map(\.primary)
-        let answers = await survey(.archive(.run), of: primaries, in: view)
+        let answers = await service.survey(.archive(.run), of: primaries, in: view)
         var runs: [StreamRun] = []
         var trouble: ArchiveTrouble?
         for node in primaries {
@@ -231,17 +242,20 @@ extension ClusterService {
     ) async throws(ArchiveError) -> Catalog {
         // Read linearizably, so that the state has every job and slot move that the primaries' runs
         // reflect, even if this leader has been deposed.
-        guard let state = runs.isEmpty ? view.state : try? await linearizableView().state else {
+        guard
+            let state = runs.isEmpty
+                ? service.view.state : try? await service.linearizableView().state
+        else {
             throw .interrupted(
                 """
                 this node cannot update the archive, because it could not confirm that it is \
                 still the Raft leader
                 """)
         }
-        let time = wallMilliseconds()
-        let elapsed = writer.passedAt?.duration(to: now()) ?? .zero
+        let time = service.wallMilliseconds()
+        let elapsed = writer.passedAt?.duration(to: service.now()) ?? .zero
         let retentionTime = writer.catalog?.passTime(elapsed, to: time) ?? time
-        writer.passedAt = now()
+        writer.passedAt = service.now()
         guard let last = writer.catalog, let number = writer.number,
             state.archive.writers.last == number, state.id == last.cluster
         else {
@@ -255,7 +269,7 @@ extension ClusterService {
             let expiry = last.expiry(for: state, at: retentionTime)
         {
             // If the log refuses it, the next round tries again, or the manifest does the same.
-            try? await commitForArchive(.archive(.request(expiry)))
+            try? await service.commitForArchive(.archive(.request(expiry)))
         }
         var next = last
         next.apply(archive.state.withLock { $0.maintenance.report })
@@ -287,6 +301,18 @@ extension ClusterService {
         return next
     }
 
+    /// The age at which the last manifest is replaced although there is no news. While the
+    /// primaries defer their segments, another manifest would not even extend the window.
+    private func idleInterval(from last: Catalog, to next: Catalog, in state: ClusterState)
+        -> Duration
+    {
+        let usual = service.archiveSettings.idleInterval
+        guard let interval = state.settings.longArchiveInterval, next.isSpanOpen,
+            next.window.last?.end == last.window.last?.end
+        else { return usual }
+        return usual + interval
+    }
+
     /// Prunes the catalog, unless it breaks an invariant before or afterwards.
     private func applyRetention(
         to catalog: inout Catalog, for state: ClusterState, at time: Int64, in archive: NodeArchive
@@ -304,7 +330,7 @@ extension ClusterService {
     private func record(
         _ catalog: Catalog, in archive: NodeArchive, as writer: ManifestWriter
     ) async throws(ArchiveError) {
-        try await commitForArchive(
+        try await service.commitForArchive(
             .archive(
                 .record(catalog.summary, through: catalog.appliedIndex, by: writer.number ?? 0)))
         publish(catalog, in: archive, sweeping: nil)
@@ -354,7 +380,7 @@ extension ClusterService {
         // than before, or it would hide older states.
         if let last = catalog.states.last, last.revision == revision { time = max(time, last.time) }
         let listed = ListedState(
-            control.randomNumber(), after: catalog.number, revision: revision, at: time)
+            service.control.randomNumber(), after: catalog.number, revision: revision, at: time)
         try await location.write(saved(state), as: listed, for: catalog)
         catalog.states.append(listed)
     }
@@ -363,17 +389,17 @@ extension ClusterService {
         var state = state
         state.archive = ArchiveState()
         state.jobRecords.archiveJobs = OrderedTable()
-        let isOpen = user(named: User.defaultName, in: state)?.isOpen == true
+        let isOpen = service.user(named: User.defaultName, in: state)?.isOpen == true
         return SavedState(bytes: ClusterBackup(state).bytes, wasClosed: !isOpen)
     }
 
     // MARK: Jobs
 
     private func startDueBackup(after catalog: Catalog) async throws(ArchiveError) {
-        let view = view
-        let time = wallMilliseconds()
+        let view = service.view
+        let time = service.wallMilliseconds()
         let state = view.state
-        let settings = archiveSettings
+        let settings = service.archiveSettings
         let schedule = state.archive.schedules.first {
             $0.dueAt ?? .max <= time || TimeMark.isSetback(from: $0.coveredUntil, to: time)
         }
@@ -392,9 +418,9 @@ extension ClusterService {
         {
             return
         }
-        let job = makeJob(
+        let job = service.makeJob(
             .archive(request), createdBy: schedule.map { "schedule:\($0.id)" } ?? "archive")
-        try await commitForArchive(.createJob(job))
+        try await service.commitForArchive(.createJob(job))
     }
 
     /// Moves restores to their next phase. After the verification, the leader restores users,
@@ -404,21 +430,17 @@ extension ClusterService {
         for job in view.state.archiveJobs where job.remaining.isEmpty {
             guard let request = job.request.restore else { continue }
             if job.record.isWriting {
-                try? await end(job, .succeeded)
+                try? await service.end(job, .succeeded)
                 continue
             }
             do throws(ClusterError) {
-                try await takeOver(for: request, of: job.job)
-                try? await commitForArchive(.steerArchiveJob(job.id, .beginWriting))
+                try await service.takeOver(for: request, of: job.job)
+                try? await service.commitForArchive(.steerArchiveJob(job.id, .beginWriting))
             } catch {
-                if !error.isRetryable { try? await end(job, .failed(error)) }
-                await control.sleep(for: archiveSettings.interval)
+                if !error.isRetryable { try? await service.end(job, .failed(error)) }
+                await service.control.sleep(for: service.archiveSettings.interval)
             }
         }
-    }
-
-    func end(_ job: ArchiveJob, _ status: Job.Status) async throws(ArchiveError) {
-        try await commitForArchive(.endJob(job.id, status, at: wallMilliseconds()))
     }
 }
 

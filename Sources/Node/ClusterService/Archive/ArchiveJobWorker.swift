@@ -1,7 +1,3 @@
-// A primary's work on the jobs of the archive (see "The archive" in KeyArchive/DESIGN.md). It does
-// that for its own slots, and reports them to the log. So the work follows a slot through moves and
-// failovers.
-
 import ArchiveReplay
 import BackupExport
 import ClusterEngine
@@ -9,7 +5,12 @@ import ClusterEngine
 import KeyArchive
 import RDBFormat
 
-extension ClusterService {
+/// A primary's work on the jobs of the archive: backups, verifications and restores (see "The
+/// archive" in KeyArchive/DESIGN.md). The primary does that work for its own slots, and reports
+/// them to the log. So the work follows a slot through moves and failovers.
+struct ArchiveJobWorker {
+    let service: ClusterService
+
     /// An interruption that lasts this many intervals is reported as a blocker of the job, and
     /// slows the retries.
     private static let interruptionLimit = 5
@@ -17,21 +18,21 @@ extension ClusterService {
     /// large database can outlast ``ArchiveSettings/stallLimit`` while it makes steady progress.
     private static let attemptCountMin = 4
 
-    func workOnArchiveJobs() async {
+    func run() async {
         /// Since when the work on each job has failed, and how often.
         var failures: [JobID: (since: Instant, count: Int)] = [:]
         /// The result of this node's verification of each restore, until the job ends.
         var verified: [JobID: VerifiedKeys] = [:]
-        while isRunning {
+        while service.isRunning {
             let restores = Array(verified.keys)
-            let view = await published.view(by: deadline(.seconds(60))) { view in
+            let view = await service.published.view(by: service.deadline(.seconds(60))) { view in
                 view.state.archiveJobs.contains { view.share(of: $0) != nil }
                     || restores.contains { view.state.archiveJob($0) == nil }
             }
             verified = verified.filter { view.state.archiveJob($0.key) != nil }
             failures = failures.filter { view.state.archiveJob($0.key) != nil }
-            var pause = archiveSettings.interval / 20
-            for job in view.state.archiveJobs where isRunning {
+            var pause = service.archiveSettings.interval / 20
+            for job in view.state.archiveJobs where service.isRunning {
                 guard let share = view.share(of: job) else {
                     failures[job.id] = nil
                     continue
@@ -41,16 +42,16 @@ extension ClusterService {
                     failures[job.id] = nil
                 } catch {
                     let isAhead = await hasAdvanced(job, since: share)
-                    let (since, count) = (isAhead ? nil : failures[job.id]) ?? (now(), 0)
+                    let (since, count) = (isAhead ? nil : failures[job.id]) ?? (service.now(), 0)
                     failures[job.id] = (since, count + 1)
-                    let duration = since.duration(to: now())
+                    let duration = since.duration(to: service.now())
                     let mayGiveUp = count + 1 >= Self.attemptCountMin
                     if await report(error, of: job, failingFor: duration, mayGiveUp: mayGiveUp) {
-                        pause = archiveSettings.interval
+                        pause = service.archiveSettings.interval
                     }
                 }
             }
-            await control.sleep(for: pause)
+            await service.control.sleep(for: pause)
         }
     }
 
@@ -58,7 +59,7 @@ extension ClusterService {
     /// count of created keys shows progress. On a cache that count means nothing, because each
     /// attempt creates the keys again that the last one has evicted.
     private func hasAdvanced(_ job: ArchiveJob, since share: ArchiveShare) async -> Bool {
-        let view = view
+        let view = service.view
         let later = view.state.archiveJob(job.id)
         guard view.share(of: later) == share else { return true }
         guard later?.record.counts.createdCount ?? 0 > job.record.counts.createdCount else {
@@ -75,19 +76,21 @@ extension ClusterService {
         if case .interrupted = error {
             // An interruption never fails the job, because this node may be cut off while its
             // successor does the work.
-            guard duration >= archiveSettings.interval * Self.interruptionLimit else {
+            guard duration >= service.archiveSettings.interval * Self.interruptionLimit else {
                 return false
             }
-        } else if !error.isRetryable || (mayGiveUp && duration >= archiveSettings.stallLimit) {
-            await notifyScrubber(of: error)
-            try? await end(job, .failed(error.clusterError))
+        } else if !error.isRetryable
+            || (mayGiveUp && duration >= service.archiveSettings.stallLimit)
+        {
+            await service.notifyScrubber(of: error)
+            try? await service.end(job, .failed(error.clusterError))
             return true
         }
         // Report only one blocker. That is enough to find the cause, and each report is a log
         // entry.
-        guard view.state.jobs[job.id]?.blockers.isEmpty == true else { return true }
-        let blocker = JobBlocker(address: view.selfAddress.resp, reason: error.clusterError)
-        try? await commitForArchive(.blockJob(job.id, [blocker]))
+        guard service.view.state.jobs[job.id]?.blockers.isEmpty == true else { return true }
+        let blocker = JobBlocker(address: service.view.selfAddress.resp, reason: error.clusterError)
+        try? await service.commitForArchive(.blockJob(job.id, [blocker]))
         return true
     }
 
@@ -95,7 +98,7 @@ extension ClusterService {
         on share: ArchiveShare, of job: ArchiveJob, in state: ClusterState,
         _ verified: inout VerifiedKeys?
     ) async throws(ArchiveError) {
-        let archive = try requireArchive()
+        let archive = try service.requireArchive()
         guard let history = await archive.stream.history(), history.shard == share.shard else {
             throw .interrupted(
                 """
@@ -106,7 +109,7 @@ extension ClusterService {
         guard let reading = job.request.reading else {
             return try await save(share, of: job, in: history, state, to: archive)
         }
-        let reader = try await reader(
+        let reader = try await service.reader(
             of: reading, for: job.request.restore, in: archive, isWriting: job.record.isWriting)
         reader.checkpoint = { () throws(ArchiveError) in try requireWork(on: job, in: history) }
         reader.isVerified = job.record.isWriting
@@ -130,12 +133,12 @@ extension ClusterService {
                 return true
             }
         }
-        try await commitForArchive(.steerArchiveJob(job.id, .verified(share.slots, counts)))
+        try await service.commitForArchive(.steerArchiveJob(job.id, .verified(share.slots, counts)))
     }
 
     private func requireWork(on job: ArchiveJob, in history: History) throws(ArchiveError) {
-        let state = view.state
-        guard isRunning, state.jobs[job.id]?.status == .running,
+        let state = service.view.state
+        guard service.isRunning, state.jobs[job.id]?.status == .running,
             state.shards[history.shard]?.primarySince == history.since
         else {
             throw .interrupted(
@@ -146,29 +149,6 @@ extension ClusterService {
         }
     }
 
-    /// - Parameter request: Nil to get the keys as the backup has them.
-    func reader(
-        of reading: ArchiveReading, for request: RestoreRequest? = nil, in archive: NodeArchive,
-        isWriting: Bool = false
-    ) async throws(ArchiveError) -> ArchiveReader {
-        guard let catalog = try await archive.location.catalog(of: reading.cluster) else {
-            throw .unavailable(
-                """
-                the node cannot find the archive of cluster \(reading.cluster); all nodes need \
-                the same directory or bucket
-                """)
-        }
-        // A restore that has begun to write has already read all its objects once. If access to one
-        // is refused now, it keeps retrying instead of failing halfway.
-        let location =
-            isWriting ? archive.location : archive.location.detectingRefusals(in: catalog.names)
-        return try await ArchiveReader(
-            reading, in: catalog.applyingRemovals(of: view.state), at: location,
-            archive.settings.reader,
-            seed: control.randomNumber(), into: request == nil ? nil : view.state.settings.keyspace,
-            database: request?.database)
-    }
-
     // MARK: Backups
 
     /// Writes one part of a backup, and reports it to the log.
@@ -176,8 +156,8 @@ extension ClusterService {
         _ share: ArchiveShare, of job: ArchiveJob, in history: History, _ state: ClusterState,
         to archive: NodeArchive
     ) async throws(ArchiveError) {
-        try await confirmLocation(of: state)
-        var part = BackupPart(control.randomNumber(), in: history)
+        try await service.confirmLocation(of: state)
+        var part = BackupPart(service.control.randomNumber(), in: history)
         part.half = share.half
         part.revision = share.openRevision ?? state.revision
         part.keyspace = state.settings.keyspace
@@ -199,7 +179,7 @@ extension ClusterService {
             if saved != nil { try await archive.location.store.remove([folder.part(part.id)]) }
             throw .interrupted("this backup attempt was interrupted before it saved any slots")
         }
-        try await commitForArchive(.steerArchiveJob(job.id, .saved(saved)))
+        try await service.commitForArchive(.steerArchiveJob(job.id, .saved(saved)))
     }
 
     private func export(
@@ -207,7 +187,7 @@ extension ClusterService {
     ) async throws(ArchiveError) {
         let export: KeyExport
         do throws(ClusterError) {
-            export = try await openExport(
+            export = try await service.openExport(
                 of: share.shard, slots: share.slots, openRevision: share.openRevision,
                 hasOffsets: true
             ).export
@@ -216,7 +196,7 @@ extension ClusterService {
         }
         var failure: ArchiveError?
         _ = await export.run {
-            try? await linearizableView().state
+            try? await service.linearizableView().state
         } send: { bytes in
             let before = writer.confirmed.count
             do throws(ArchiveError) {
@@ -229,7 +209,7 @@ extension ClusterService {
                 failure = error
                 return false
             }
-            return writer.byteCount < archiveSettings.partByteLimit
+            return writer.byteCount < service.archiveSettings.partByteLimit
                 || writer.confirmed.count == before
         }
         if let failure { throw failure }
@@ -240,8 +220,8 @@ extension ClusterService {
     /// This node's memory usage and limits. It waits for a long command to end, because a restore
     /// without these limits could fill the node.
     private func ownMemory() async -> NodeMemory? {
-        guard let usage = try? published.responder.usage else { return nil }
-        return await keys.read(usage).memory
+        guard let usage = try? service.published.responder.usage else { return nil }
+        return await service.keys.read(usage).memory
     }
 
     private func target(
@@ -250,14 +230,14 @@ extension ClusterService {
     ) async throws(ArchiveError) -> RestoreTarget {
         var target = RestoreTarget(databaseCount: state.settings.databaseCount)
         target.isReplacing = request.onConflict == .replace
-        target.time = wallMilliseconds()
+        target.time = service.wallMilliseconds()
         target.diskRoom = memory?.diskRoom ?? .max
-        target.logByteCount = persistence?.status.byteCount ?? 0
+        target.logByteCount = service.persistence?.status.byteCount ?? 0
         var memory = memory
         // The keys are written under the `maxmemory` that the restore brings.
         if request.takesSettings, memory != nil {
             do throws(ClusterError) {
-                let saved = try await savedState(of: request.reading).state.settings
+                let saved = try await service.savedState(of: request.reading).state.settings
                 let settings = SettingsChange(restoring: saved).changed(state.settings)
                 memory?.follow(settings.parameters, after: state.settings.parameters)
             } catch {
@@ -275,8 +255,9 @@ extension ClusterService {
                 target.evictsExpiringKeys = true
             }
         }
-        guard await keys.read({ [keys] in keys.totalKeyCount }) > 0 else { return target }
-        target.existingByteCounts = { [keys] batch in
+        let keys = service.keys
+        guard await keys.read({ keys.totalKeyCount }) > 0 else { return target }
+        target.existingByteCounts = { batch in
             await keys.perform {
                 batch.map { keys.describe($0.name, in: $0.database)?.memoryBytes }
             }
@@ -332,11 +313,11 @@ extension ClusterService {
         _ batches: AsyncStream<KeyBatch>, by rules: WriteRules, of job: ArchiveJob,
         in history: History, retrying: Bool, acknowledge: () -> Void
     ) async throws(ArchiveError) {
-        let stream = try requireArchive().stream
+        let stream = try service.requireArchive().stream
         var written = SlotSet()
         var unserved = SlotSet()
         var counts = ArchiveCounts()
-        var reportDue = deadline(archiveSettings.interval)
+        var reportDue = service.deadline(service.archiveSettings.interval)
         func report() async throws(ArchiveError) {
             var waits = true
             if Mutant.restoreReportedEarly.isPlanted { waits = false }
@@ -345,11 +326,11 @@ extension ClusterService {
                     "could not confirm that the restored keys were replicated and written to disk")
             }
             let done = written.subtracting(unserved)
-            try await commitForArchive(
+            try await service.commitForArchive(
                 .steerArchiveJob(job.id, .written(done, counts, by: history)))
             written = SlotSet()
             counts = ArchiveCounts()
-            reportDue = deadline(archiveSettings.interval)
+            reportDue = service.deadline(service.archiveSettings.interval)
         }
         for await batch in batches {
             try requireWork(on: job, in: history)
@@ -362,7 +343,7 @@ extension ClusterService {
             counts.byteCount += batch.byteCount
             unserved = unserved.union(result.unserved)
             written = written.union(batch.finished)
-            if reportDue <= now() { try await report() }
+            if reportDue <= service.now() { try await report() }
         }
         if !written.isEmpty { try await report() }
     }
@@ -373,8 +354,8 @@ extension ClusterService {
         _ batch: KeyBatch, by rules: WriteRules, of job: ArchiveJob, in history: History,
         retrying: Bool
     ) async throws(ArchiveError) -> WrittenKeys {
-        let stream = try requireArchive().stream
-        let start = now()
+        let stream = try service.requireArchive().stream
+        let start = service.now()
         while true {
             do throws(ArchiveError) {
                 return try await stream.write(batch.keys, by: rules, in: history)
@@ -383,9 +364,9 @@ extension ClusterService {
                 // Give up this attempt if the disk is nearly full. The next attempt discards the
                 // spool, which may free all the space that the append-only log needs.
                 if await ownMemory()?.isDiskTight == true { throw error }
-                _ = await report(error, of: job, failingFor: start.duration(to: now()))
+                _ = await report(error, of: job, failingFor: start.duration(to: service.now()))
             }
-            await control.sleep(for: archiveSettings.interval)
+            await service.control.sleep(for: service.archiveSettings.interval)
             try requireWork(on: job, in: history)
         }
     }

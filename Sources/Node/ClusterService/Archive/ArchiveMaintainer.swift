@@ -1,8 +1,3 @@
-// The leader's work on the location, beside the loop that writes the manifests (see
-// "The archive checks itself" in KeyArchive/DESIGN.md): it deletes garbage, merges segments, and
-// checks that the listed objects can be read. Each has a task of its own, because each can take
-// minutes.
-
 import ArchiveReplay
 import ClusterEngine
 import EmberCluster
@@ -10,7 +5,14 @@ import KeyArchive
 import RDBFormat
 import Synchronization
 
-extension ClusterService {
+/// The leader's work on the location, beside the ``ArchiveLeader`` that writes the manifests (see
+/// "The archive checks itself" in KeyArchive/DESIGN.md). It deletes garbage, merges segments, and
+/// checks that the listed objects can be read. Each has a task of its own, because each can take
+/// minutes.
+struct ArchiveMaintainer {
+    let service: ClusterService
+    let archive: NodeArchive
+
     /// The scrubber's rate limit for routine reads, in bytes per second. It does not apply to
     /// objects that are suspected of damage.
     private static let scrubByteRate = 32 << 20
@@ -18,33 +20,17 @@ extension ClusterService {
     /// the objects that were delayed.
     private static let scrubDelay = 15
 
-    func maintainArchive() async {
-        guard let archive else { return }
-        async let sweeps: Void = sweep(archive)
-        async let merges: Void = asWriter(of: archive) { await mergeSegments(in: archive, as: $0) }
-        await asWriter(of: archive) { await scrub(archive, as: $0) }
+    func run() async {
+        async let sweeps: Void = sweep()
+        async let merges: Void = asWriter { await mergeSegments(as: $0) }
+        await asWriter { await scrub(as: $0) }
         _ = await (sweeps, merges)
     }
 
-    /// Notifies the leader's scrubber if the location was unavailable, or if the error names an
-    /// object of this cluster. Should the message get lost, the scrubber finds out in its own time.
-    func notifyScrubber(of error: ArchiveError) async {
-        let view = view
-        if let name = error.damagedObject { suspect(foreignObject: name) }
-        guard let leader = view.leader?.id else { return }
-        if case .unavailable = error {
-            _ = await survey(.archive(.outage), of: [leader], in: view)
-        } else if let name = error.damagedObject,
-            name.hasPrefix(ArchiveNames(of: view.state.id).folder)
-        {
-            _ = await survey(.archive(.suspect(name)), of: [leader], in: view)
-        }
-    }
-
     /// Calls `work` each time that this node has become the writer of the manifests.
-    private func asWriter(of archive: NodeArchive, _ work: (UInt64) async -> Void) async {
-        while isRunning {
-            await control.sleep(for: archive.settings.interval)
+    private func asWriter(_ work: (UInt64) async -> Void) async {
+        while service.isRunning {
+            await service.control.sleep(for: archive.settings.interval)
             if let writer = archive.state.withLock({ $0.maintenance.writer }) { await work(writer) }
         }
     }
@@ -52,26 +38,26 @@ extension ClusterService {
     /// The last manifest, without what the log has removed since. Nil unless `writer` is the
     /// current writer, its manifest is up to date, and the archive is neither diverged nor being
     /// reset.
-    private func catalog(in archive: NodeArchive, maintainedBy writer: UInt64) -> Catalog? {
-        let view = view
+    private func catalog(maintainedBy writer: UInt64) -> Catalog? {
+        let view = service.view
         let log = view.state.archive
-        guard isRunning, view.isLeading, log.writers.last == writer, !log.adoptsLocation,
+        guard service.isRunning, view.isLeading, log.writers.last == writer, !log.adoptsLocation,
             log.trouble?.kind != .diverged, let catalog = archive.state.withLock({ $0.catalog }),
             catalog.cluster == view.state.id, catalog.number >= log.summary.manifest
         else { return nil }
         return catalog.applyingRemovals(of: view.state)
     }
 
-    private func isPresentWriter(of archive: NodeArchive) -> Bool {
+    private var isPresentWriter: Bool {
         guard let writer = archive.state.withLock({ $0.maintenance.writer }) else { return false }
-        return catalog(in: archive, maintainedBy: writer) != nil
+        return catalog(maintainedBy: writer) != nil
     }
 
     /// This node's answer to ``ArchiveQuestion/damage``.
-    func reportUnrecordedDamage(in archive: NodeArchive) -> ArchiveAnswer {
+    func reportUnrecordedDamage() -> ArchiveAnswer {
         let maintenance = archive.state.withLock { $0.maintenance }
         guard let writer = maintenance.writer,
-            let recorded = catalog(in: archive, maintainedBy: writer)
+            let recorded = catalog(maintainedBy: writer)
         else { return .done }
         var checked = recorded
         checked.apply(maintenance.report)
@@ -83,29 +69,20 @@ extension ClusterService {
     ///
     /// If the log records damage, this is nil on a new leader until its scrubber has checked all
     /// objects. Otherwise that leader would clear the damage that the former leader has found.
-    func revisedCatalog(in archive: NodeArchive) -> Catalog? {
+    func revisedCatalog() -> Catalog? {
         let maintenance = archive.state.withLock { $0.maintenance }
-        let state = view.state
+        let state = service.view.state
         guard maintenance.hasChecked || state.archive.summary.damage == nil,
             let writer = maintenance.writer,
-            var checked = catalog(in: archive, maintainedBy: writer)
+            var checked = catalog(maintainedBy: writer)
         else { return nil }
         checked.apply(maintenance.report)
         checked.noteDamage(foundBy: state)
         return checked
     }
 
-    /// The leader's catalog, if its scrubber has verdicts that no manifest has yet.
-    func catalogWithUnrecordedDamage() async -> Catalog? {
-        let view = view
-        guard let leader = view.leader?.id else { return nil }
-        let answers = await survey(.archive(.damage), of: [leader], in: view)
-        guard case .archive(.catalog(let catalog))? = answers[leader] else { return nil }
-        return catalog
-    }
-
     private func isWriter(_ writer: UInt64) -> Bool {
-        isRunning && view.state.archive.writers.last == writer
+        service.isRunning && service.view.state.archive.writers.last == writer
     }
 
     /// Runs a chore, unless it has failed a short while ago, and notes how it has ended.
@@ -114,10 +91,10 @@ extension ClusterService {
     /// - Returns: Whether it has run to its end.
     @discardableResult
     private func attempt(
-        _ chore: ArchiveMaintenance.Chore, in archive: NodeArchive,
+        _ chore: ArchiveMaintenance.Chore,
         _ work: () async throws(ArchiveError) -> [ArchiveError]
     ) async -> Bool {
-        let start = now()
+        let start = service.now()
         guard archive.state.withLock({ $0.maintenance.isDue(chore, at: start) }) else {
             return false
         }
@@ -129,7 +106,7 @@ extension ClusterService {
             }
             return true
         } catch {
-            let retryAt = deadline(archive.settings.baseBackoff)
+            let retryAt = service.deadline(archive.settings.baseBackoff)
             archive.state.withLock { $0.maintenance.note(error, of: chore, retryAt: retryAt) }
             return false
         }
@@ -141,32 +118,32 @@ extension ClusterService {
     ///
     /// Only the current writer may do that. A reset lists deleted backups again if their objects
     /// still exist, and a former leader would delete them as garbage according to its old catalog.
-    private func sweep(_ archive: NodeArchive) async {
-        while isRunning {
-            await control.sleep(for: archive.settings.interval)
-            guard archive.mayDelete, isPresentWriter(of: archive),
+    private func sweep() async {
+        while service.isRunning {
+            await service.control.sleep(for: archive.settings.interval)
+            guard archive.mayDelete, isPresentWriter,
                 let folder = archive.state.withLock({ $0.sweep.take() })
             else {
                 continue
             }
-            let isDone = await attempt(.sweeping, in: archive) { () throws(ArchiveError) in
-                try await sweep(folder, in: archive)
+            let isDone = await attempt(.sweeping) { () throws(ArchiveError) in
+                try await sweep(folder)
                 return []
             }
             if !isDone { archive.state.withLock { $0.requestSweep(of: folder) } }
         }
     }
 
-    private func sweep(_ folder: String, in archive: NodeArchive) async throws(ArchiveError) {
+    private func sweep(_ folder: String) async throws(ArchiveError) {
         let writer = archive.state.withLock { $0.maintenance.writer }
         var cursor: String?
-        while isRunning,
+        while service.isRunning,
             case let page = try await archive.location.store.list(folder, after: cursor),
             !page.isEmpty, var catalog = archive.state.withLock({ $0.catalog })
         {
             // A full location accepts no manifest until something is deleted, so also apply the
             // removals that are only in the log.
-            let state = view.state
+            let state = service.view.state
             if state.archive.isUnavailable { catalog = catalog.applyingRemovals(of: state) }
             guard catalog.violation == nil else { return }
             let garbage = page.filter(catalog.isGarbage)
@@ -175,31 +152,31 @@ extension ClusterService {
             // If somebody has put an older copy of the archive in its place, all of that copy would
             // look like garbage.
             guard try await archive.location.has(catalog) else { return }
-            guard let writer, self.catalog(in: archive, maintainedBy: writer) != nil else {
+            guard let writer, self.catalog(maintainedBy: writer) != nil else {
                 return archive.state.withLock { $0.requestSweep(of: folder) }
             }
             try await archive.location.store.remove(garbage)
         }
     }
 
-    private func mergeSegments(in archive: NodeArchive, as writer: UInt64) async {
-        let merger = SegmentMerger(at: archive.location, ArchiveNames(of: view.state.id))
+    private func mergeSegments(as writer: UInt64) async {
+        let merger = SegmentMerger(at: archive.location, ArchiveNames(of: service.view.state.id))
         while isWriter(writer) {
-            if let catalog = catalog(in: archive, maintainedBy: writer), archive.mayDelete {
-                await attempt(.merging, in: archive) { () throws(ArchiveError) in
+            if let catalog = catalog(maintainedBy: writer), archive.mayDelete {
+                await attempt(.merging) { () throws(ArchiveError) in
                     try await merger.merge(in: catalog)
                 }
-                await attempt(.removingMerged, in: archive, merger.removeReplaced)
+                await attempt(.removingMerged, merger.removeReplaced)
             }
-            await control.sleep(for: archive.settings.interval)
+            await service.control.sleep(for: archive.settings.interval)
         }
     }
 
     // MARK: Scrubbing
 
-    private func scrub(_ archive: NodeArchive, as writer: UInt64) async {
+    private func scrub(as writer: UInt64) async {
         let settings = archive.settings
-        let scrubber = Scrubber(at: archive.location, ArchiveNames(of: view.state.id))
+        let scrubber = Scrubber(at: archive.location, ArchiveNames(of: service.view.state.id))
         scrubber.onChange = { report in
             archive.state.withLock {
                 if $0.maintenance.writer == writer { $0.maintenance.report = report }
@@ -208,20 +185,20 @@ extension ClusterService {
         let delay = settings.interval * Self.scrubDelay
         // Check soon after taking over, because the former leader may have stopped during an
         // outage.
-        var dueAt = deadline(min(delay, settings.scrubInterval))
-        var sampledUntil = wallMilliseconds() - settings.scrubInterval.wholeMilliseconds
+        var dueAt = service.deadline(min(delay, settings.scrubInterval))
+        var sampledUntil = service.wallMilliseconds() - settings.scrubInterval.wholeMilliseconds
         while isWriter(writer) {
             var pause = settings.interval
-            let (suspects, hasRecovered) = archive.state.withLock { [time = now()] in
+            let (suspects, hasRecovered) = archive.state.withLock { [time = service.now()] in
                 ($0.maintenance.suspects, $0.maintenance.takeRecovery(after: delay, at: time))
             }
-            if hasRecovered || !suspects.isEmpty { dueAt = now() }
-            if dueAt <= now(), let catalog = catalog(in: archive, maintainedBy: writer) {
+            if hasRecovered || !suspects.isEmpty { dueAt = service.now() }
+            if dueAt <= service.now(), let catalog = catalog(maintainedBy: writer) {
                 // No further objects are chosen while the reads are behind.
-                let end = scrubber.hasSamples ? sampledUntil : wallMilliseconds()
+                let end = scrubber.hasSamples ? sampledUntil : service.wallMilliseconds()
                 let times = min(sampledUntil, end)..<end
-                await attempt(.scrubbing, in: archive) { () throws(ArchiveError) in
-                    let start = now()
+                await attempt(.scrubbing) { () throws(ArchiveError) in
+                    let start = service.now()
                     try await scrubber.check(catalog, suspecting: suspects) {
                         settings.isRead($0, within: times)
                     }
@@ -230,19 +207,19 @@ extension ClusterService {
                         if $0.maintenance.writer == writer { $0.maintenance.hasChecked = true }
                     }
                     dueAt = start.advanced(
-                        by: settings.scrubPeriod(after: start.duration(to: now())))
+                        by: settings.scrubPeriod(after: start.duration(to: service.now())))
                     sampledUntil = end
                     return []
                 }
             } else if scrubber.hasSamples {
-                await attempt(.reading, in: archive) { () throws(ArchiveError) in
+                await attempt(.reading) { () throws(ArchiveError) in
                     let (byteCount, error) = try await scrubber.readNext()
                     let share = Duration.seconds(byteCount) / Self.scrubByteRate
                     pause = max(share, settings.interval / 50)
                     return error.map { [$0] } ?? []
                 }
             }
-            await control.sleep(for: pause)
+            await service.control.sleep(for: pause)
         }
     }
 }

@@ -1,33 +1,35 @@
-// A primary's loop over its `StreamArchiver` (see "The archive" in KeyArchive/DESIGN.md).
-
 import ArchiveReplay
 import ClusterEngine
 import EmberCluster
 import KeyArchive
 import Synchronization
 
-extension ClusterService {
+/// A primary's loop over its `StreamArchiver`, which uploads the shard's stream in segments (see
+/// "The archive" in KeyArchive/DESIGN.md).
+struct SegmentUploader {
+    let service: ClusterService
+    let archive: NodeArchive
+
     /// The location is confirmed again after this many intervals, because its directory may have
     /// been unmounted.
     private static let confirmationDistance = 10
 
-    func archiveStream() async {
-        guard let archive else { return }
+    func run() async {
         let archiver = StreamArchiver(
             of: archive.stream, to: archive.location, archive.settings.archiver)
         var confirmedUntil = Instant.zero
         var pace = SegmentPace()
-        while isRunning {
-            let view = view
-            let start = now()
+        while service.isRunning {
+            let view = service.view
+            let start = service.now()
             var pause = archive.settings.interval
             var hasMore = false
             var trouble: String?
             if let shard = view.ledShard, view.state.archivesStreams {
                 do throws(ArchiveError) {
-                    if confirmedUntil <= now() {
-                        try await confirmLocation(of: view.state)
-                        confirmedUntil = deadline(
+                    if confirmedUntil <= service.now() {
+                        try await service.confirmLocation(of: view.state)
+                        confirmedUntil = service.deadline(
                             archive.settings.interval * Self.confirmationDistance)
                     }
                     let isAsked = archive.state.withLock {
@@ -35,7 +37,8 @@ extension ClusterService {
                     }
                     let period = pace.period(of: shard, in: view.state, isAsked: isAsked, at: start)
                     hasMore = try await archiver.step(
-                        of: shard, in: view.state, drawing: control.randomNumber(), oncePer: period)
+                        of: shard, in: view.state, drawing: service.control.randomNumber(),
+                        oncePer: period)
                     // A short interval does not make the retries after an error any faster.
                     pause = min(pause, view.state.settings.archiveInterval)
                 } catch {
@@ -49,23 +52,10 @@ extension ClusterService {
                 $0.trouble = trouble
             }
             let next = start.advanced(by: pause)
-            if !hasMore, now() < next { await control.sleep(for: now().duration(to: next)) }
+            if !hasMore, service.now() < next {
+                await service.control.sleep(for: service.now().duration(to: next))
+            }
         }
-    }
-
-    /// This node's answer to ``ArchiveQuestion/run``.
-    func reportRun() -> ArchiveAnswer {
-        guard let archive else {
-            return .run(nil, trouble: "the node was started without --archive-url")
-        }
-        guard archive.stream.hasAppendOnlyLog else {
-            let trouble = """
-                continuous archiving requires persistence, which is disabled on this node; start \
-                the node with --persistence, or set continuous_archive to false
-                """
-            return .run(nil, trouble: trouble)
-        }
-        return archive.state.withLock { .run($0.run, trouble: $0.trouble) }
     }
 }
 
