@@ -115,7 +115,7 @@ package final class ControlAPI: Sendable {
         let task = Task { [release = settings.about.version] in
             var report: NodeReport?
             repeat {
-                report = await service.trackFindings(release: release, after: report)
+                report = await FindingTracker(service, release: release).track(after: report)
             } while (try? await Task.sleep(for: .seconds(1))) != nil
         }
         tracker.withLock { $0 = task }

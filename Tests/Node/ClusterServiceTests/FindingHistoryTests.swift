@@ -20,7 +20,7 @@ struct FindingHistoryTests {
         let control = ScriptedControl(.three)
         let service = ClusterService(control)
         control.publish { $0.leader = nil }
-        _ = await service.trackFindings(release: "1.0", after: nil)
+        _ = await FindingTracker(service, release: "1.0").track(after: nil)
         let found = FindingRules(service.view, ClusterSummary(service.view), wallTime: 0)
             .findings(.noLeader)
         let dated = control.published.findings.date(found, hasReports: false, at: .max)
@@ -30,11 +30,11 @@ struct FindingHistoryTests {
     @Test func `the engine gets the report only when it has changed`() async {
         let control = ScriptedControl(.three)
         let service = ClusterService(control)
-        var report = await service.trackFindings(release: "1.0", after: nil)
-        report = await service.trackFindings(release: "1.0", after: report)
+        var report = await FindingTracker(service, release: "1.0").track(after: nil)
+        report = await FindingTracker(service, release: "1.0").track(after: report)
         #expect(control.calls.count == 1)
         control.published.report(HostCondition(.diskSpace, isWell: false, "full"))
-        report = await service.trackFindings(release: "1.0", after: report)
+        report = await FindingTracker(service, release: "1.0").track(after: report)
         #expect(control.calls.count == 2)
         #expect(report?.failures.contains { $0.check == "disk_space" } == true)
     }

@@ -197,7 +197,7 @@ struct SpecFindingTests {
         var draft = cluster(replicas: [2, 1, 0])
         let leader = ClusterService(ScriptedControl(draft))
         leader.published.plans.record(plan(with: .noRoom, "full"), in: draft.view, at: leader.now())
-        var report = try #require(await leader.trackFindings(release: "1.0", after: nil))
+        var report = try #require(await FindingTracker(leader, release: "1.0").track(after: nil))
         report.failures.removeAll { $0.check == FindingRules.credentialsCheck }
         report.wallTime = ScriptedControl.wallTime + 60_000
 

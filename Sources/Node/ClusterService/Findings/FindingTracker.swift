@@ -1,0 +1,73 @@
+import ClusterEngine
+package import EmberCluster
+import GossipProtocol
+import RaftConsensus
+
+/// Follows what this node can find without asking the others: the findings of its view, and the
+/// failures of its own checks. ``FindingHistory`` holds their dates.
+package struct FindingTracker: Sendable {
+    private let service: ClusterService
+    /// The version of this program.
+    private let release: String
+
+    package init(_ service: ClusterService, release: String) {
+        self.service = service
+        self.release = release
+    }
+
+    /// Notes when findings begin, and keeps this node's report for the others current. It sends
+    /// nothing. To be called about once a second.
+    ///
+    /// - Parameter former: The result of the call before.
+    package func track(after former: NodeReport?) async -> NodeReport? {
+        let view = service.view.lastKnown
+        if service.published.findings.isNew(view) || service.published.plans.awaitsMember {
+            let rules = rules(for: view)
+            service.published.findings.date(rules.all, hasReports: false, at: rules.wallTime)
+        }
+        let report = ownReport()
+        guard report != former else { return former }
+        return (try? await service.control.call(.setReport(report))) == nil ? nil : report
+    }
+
+    /// The rules for this view, without the reports of the members.
+    func rules(for view: ClusterView) -> FindingRules {
+        var rules = FindingRules(
+            view, ClusterSummary(view), wallTime: service.wallMilliseconds(),
+            instant: service.now())
+        rules.windowMissingSince = service.published.findings.windowMissingSince(
+            in: view.state, at: rules.wallTime)
+        // Skip the plan without a leader: no step is taken then, and the missing leader is already
+        // a finding.
+        if view.raft.leader != nil {
+            rules.plan = service.published.plans.localPlan(in: view, at: service.now())
+        }
+        return rules
+    }
+
+    /// This node's failing checks, as the other members get them.
+    func ownReport() -> NodeReport {
+        var failing = service.readiness.filter { !$0.ok }.map {
+            (name: $0.name, message: $0.message)
+        }
+        if service.published.access.table.anonymous != nil, !service.published.isLoopbackOnly {
+            failing.append(
+                (
+                    FindingRules.credentialsCheck, "clients can connect without authentication"
+                ))
+        }
+        if let conflict = service.view.condition.timingConflict { failing.append(conflict.failure) }
+        if service.view.condition.needsLongerLease { failing.append(FindingRules.stalling) }
+        if let plan = service.published.plans.leaderPlan(in: service.view, at: service.now()) {
+            failing += FindingRules.failures(of: plan, in: service.view.state)
+        }
+        failing += FindingRules.failures(of: service.persistence?.knownSetAside ?? [])
+        if service.persistence?.hasUnsavedOrphans == true {
+            failing.append(FindingRules.unsavedOrphans)
+        }
+        var report = service.published.findings.report(
+            failing, release: release, at: service.wallMilliseconds())
+        report.leaseRisk = service.view.condition.leaseRisk
+        return report
+    }
+}
