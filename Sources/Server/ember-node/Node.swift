@@ -120,9 +120,9 @@ struct Node {
     /// The service's own work, which ends before the node hands over.
     private func startLoops(of service: ClusterService) -> [Task<Void, Never>] {
         [
-            Task { await service.beginUploads() }, Task { await service.runAutopilot() },
-            Task { await service.runMaintenances() }, Task { await service.runArchive() },
-            Task { await service.runShardRecoveries() },
+            Task { await service.beginUploads() }, Task { await Autopilot(service).run() },
+            Task { await MaintenanceGranter(service).run() }, Task { await service.runArchive() },
+            Task { await ShardRecoveryRunner(service).run() },
             Task { await service.runUsageSampling() },
             Task { [log] in await service.runKeyOriginReports { Self.warn(of: $0, log) } },
         ]

@@ -75,7 +75,7 @@ extension World {
         run.recorder.observe(process, of: node)
         spawn(on: node) { api in await api.service.runArchive() }
         guard plan.losesShard else { return }
-        spawn(on: node) { api in await api.service.runShardRecoveries() }
+        spawn(on: node) { api in await ShardRecoveryRunner(api.service).run() }
     }
 
     // MARK: Before the faults

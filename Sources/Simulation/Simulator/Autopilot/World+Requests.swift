@@ -72,7 +72,7 @@ extension World {
     /// The task ends when the process closes its published state.
     func startAutopilot(at node: SimNode) {
         guard plan.autopilot != nil, plan.lasting != .baseline else { return }
-        spawn(on: node) { api in await api.service.runAutopilot() }
+        spawn(on: node) { api in await Autopilot(api.service).run() }
     }
 
     /// Traces the call if it is a step of the planner, and shows it to the checkers.

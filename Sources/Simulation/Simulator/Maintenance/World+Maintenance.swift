@@ -13,7 +13,7 @@ extension World {
     /// The task ends when the process closes its published state.
     func startMaintenances(at node: SimNode) {
         guard plan.maintenances != nil else { return }
-        spawn(on: node) { api in await api.service.runMaintenances() }
+        spawn(on: node) { api in await MaintenanceGranter(api.service).run() }
     }
 
     /// Where maintenances are all that goes wrong, they begin in a cluster that is converged.

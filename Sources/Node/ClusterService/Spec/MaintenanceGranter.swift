@@ -1,12 +1,11 @@
-// The leader's loop over the open maintenances (see "Maintenances" in ClusterEngine/DESIGN.md). It
-// ends those that are over. For those that wait, it moves primaries and the Raft leadership off
-// their nodes, and then grants them. `MaintenancePlan` has the rules.
-
 import ClusterEngine
 @_spi(Mutants) import EmberCluster
 import RaftConsensus
 
-extension ClusterService {
+/// The leader's loop over the open maintenances (see "Maintenances" in ClusterEngine/DESIGN.md). It
+/// ends those that are over. For those that wait, it moves primaries and the Raft leadership off
+/// their nodes, and then grants them. `MaintenancePlan` has the rules.
+package struct MaintenanceGranter: Sendable {
     /// Health and time change without an entry of the log, so the loop runs at least this often.
     private static let grantInterval = Duration.milliseconds(200)
     /// The pause between two rounds in a cluster that keeps changing.
@@ -17,15 +16,19 @@ extension ClusterService {
     /// The delay before a failed handover is retried, in milliseconds.
     private static let handoverBackoff: UInt64 = 2_000
 
+    private let service: ClusterService
+
+    package init(_ service: ClusterService) { self.service = service }
+
     /// Serves the maintenances while this node leads, until the task is cancelled or the node
     /// stops.
-    package func runMaintenances() async {
+    package func run() async {
         var timers = MaintenanceTimers()
-        while !Task.isCancelled, !published.isClosed {
-            let view = await published.view(
-                by: deadline(.seconds(60)), satisfying: \.state.hasOpenMaintenance)
-            let expired = timers.expired(among: view.state.openMaintenances, at: now())
-            guard view.state.hasOpenMaintenance, !published.isClosed else { continue }
+        while !Task.isCancelled, !service.published.isClosed {
+            let view = await service.published.view(
+                by: service.deadline(.seconds(60)), satisfying: \.state.hasOpenMaintenance)
+            let expired = timers.expired(among: view.state.openMaintenances, at: service.now())
+            guard view.state.hasOpenMaintenance, !service.published.isClosed else { continue }
             var pause = Self.grantPause
             do {
                 if view.isLeading, try await serveMaintenances(in: view, expired) { continue }
@@ -33,19 +36,21 @@ extension ClusterService {
                 // A refused step also adds a log entry, so retry quickly only after a lost race.
                 if case .preconditionFailed = error {} else { pause = Self.grantInterval }
             }
-            await control.sleep(for: pause)
+            await service.control.sleep(for: pause)
             let index = view.raft.applied
-            _ = await published.view(by: deadline(Self.grantInterval)) { $0.raft.applied != index }
+            _ = await service.published.view(by: service.deadline(Self.grantInterval)) {
+                $0.raft.applied != index
+            }
         }
     }
 
     /// The service acting as the autopilot, so that the audit log shows the leader's steps under
     /// that name.
     private var asAutopilot: ClusterService {
-        acting(
+        service.acting(
             for: Caller(
                 principal: Principal(name: Job.autopilot, role: .operator),
-                address: view.selfAddress.resp, action: "maintenance"))
+                address: service.view.selfAddress.resp, action: "maintenance"))
     }
 
     /// Runs one round over the open maintenances, and makes at most one change.
@@ -72,10 +77,11 @@ extension ClusterService {
         // leader.
         let drafts = open.map { (maintenance: $0, plan: MaintenancePlan(for: $0, in: view)) }
             .filter { $0.maintenance.state == .waiting || !$0.plan.steps.isEmpty }
-        var readings = await readings(for: drafts.map(\.plan).filter(\.blockers.isEmpty), in: view)
+        var readings = await service.readings(
+            for: drafts.map(\.plan).filter(\.blockers.isEmpty), in: view)
         if Mutant.nodesNotProbed.isPlanted { readings.boots = nil }
         // The answers took a while, so the steps follow from the latest view.
-        let latest = self.view
+        let latest = service.view
         // Start over if a maintenance has changed its state, because its client may have stopped a
         // node after that node answered.
         guard latest.isLeading,
@@ -101,7 +107,7 @@ extension ClusterService {
             }
         }
         guard let report = reports.first else { return false }
-        try await acting(for: .node).commit(.blockJob(report.id, report.blockers))
+        try await service.acting(for: .node).commit(.blockJob(report.id, report.blockers))
         return true
     }
 
@@ -113,7 +119,7 @@ extension ClusterService {
             cluster: view.state.id, subject: .topology, revisions: [view.state.revision])
         if plan.isGrantable, maintenance.state == .waiting {
             let processes = plan.nodes.map { InSyncMember(node: $0, boot: view.boot(of: $0)) }
-            let grant = MaintenanceUpdate.grant(processes, at: wallMilliseconds())
+            let grant = MaintenanceUpdate.grant(processes, at: service.wallMilliseconds())
             try await asAutopilot.commit(
                 .updateJob(maintenance.id, .maintenance(grant)).expecting(condition))
             return true
@@ -151,7 +157,7 @@ extension ClusterService {
                 "end_maintenance_window"
             }
         try await asAutopilot.commit(
-            .endJob(maintenance.id, status, at: wallMilliseconds()).expecting(condition),
+            .endJob(maintenance.id, status, at: service.wallMilliseconds()).expecting(condition),
             as: ChangeSummary(name, of: "operation:\(maintenance.id)"))
     }
 }

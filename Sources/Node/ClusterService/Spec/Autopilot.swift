@@ -1,12 +1,11 @@
-// The autopilot: the leader's loop that runs the planner (see "Planner and impact" in
-// ClusterEngine/DESIGN.md). It runs as a task, so that a large plan delays no heartbeat. It keeps
-// no state that the next leader needs. It takes one step of a plan, and then plans again.
-
-package import ClusterEngine
-@_spi(Mutants) package import EmberCluster
+import ClusterEngine
+@_spi(Mutants) import EmberCluster
 import RaftConsensus
 
-extension ClusterService {
+/// The leader's loop that runs the planner (see "Planner and impact" in ClusterEngine/DESIGN.md).
+/// It runs as a task, so that a large plan delays no heartbeat. It keeps no state that the next
+/// leader needs. It takes one step of a plan, and then plans again.
+package struct Autopilot: Sendable {
     /// The leader plans at least this often, because the planner's waiting times can expire without
     /// a change of the view.
     private static let planInterval = Duration.seconds(1)
@@ -27,50 +26,38 @@ extension ClusterService {
         readings: PlannerReadings, time: Instant, index: Revision, isWeighed: Bool
     )
 
+    private let service: ClusterService
+
+    package init(_ service: ClusterService) { self.service = service }
+
     /// Takes the planner's steps while this node leads, until the task is cancelled or the node
     /// stops.
-    package func runAutopilot() async {
-        async let watching: Void = watchLoad()
+    package func run() async {
+        async let watching: Void = LoadSampler(service).run()
         var survey: Survey?
-        while !Task.isCancelled, !published.isClosed {
-            let view = await published.view(by: deadline(.seconds(60)), satisfying: \.isPiloting)
-            guard view.isPiloting, !published.isClosed else { continue }
+        while !Task.isCancelled, !service.published.isClosed {
+            let view = await service.published.view(
+                by: service.deadline(.seconds(60)), satisfying: \.isPiloting)
+            guard view.isPiloting, !service.published.isClosed else { continue }
             let caller = Caller(
                 principal: Principal(name: Job.autopilot, role: .operator),
                 address: view.selfAddress.resp, action: "plan")
             var pause = Self.planPause
             do {
-                if try await acting(for: caller).pilot(view, &survey) { continue }
+                if try await Autopilot(service.acting(for: caller)).pilot(view, &survey) {
+                    continue
+                }
             } catch {
                 // A refused step also adds a log entry, so retry quickly only after a lost race.
                 if case .preconditionFailed = error {} else { pause = Self.planInterval }
             }
-            await control.sleep(for: pause)
+            await service.control.sleep(for: pause)
             let index = view.raft.applied
-            _ = await published.view(by: deadline(Self.planInterval)) { $0.raft.applied != index }
+            _ = await service.published.view(by: service.deadline(Self.planInterval)) {
+                $0.raft.applied != index
+            }
         }
         await watching
-    }
-
-    /// The plan for a spec, which need not be the cluster's. The nodes are asked for their memory
-    /// only if the plan may depend on it.
-    package func plan(for spec: ClusterSpec, in view: ClusterView) async -> ClusterPlan {
-        let sampled = sampledReadings(for: spec, in: view)
-        let draft = ClusterPlan(for: spec, in: view, readings: sampled, at: now())
-        let isShort =
-            published.plans.leaderPlan(in: view, at: now())?.goalsShortOfMemory.isEmpty == false
-        guard isShort || draft.needsMemory(in: view.state) else { return draft }
-        let readings = await readings(for: draft, in: view, beside: sampled)
-        return ClusterPlan(for: spec, in: view, readings: readings, at: now())
-    }
-
-    private func readings(
-        for draft: ClusterPlan, in view: ClusterView, beside sampled: PlannerReadings
-    ) async -> PlannerReadings {
-        var readings = sampled
-        readings.memory = await memory(of: view.state.nodes.map(\.id), in: view)
-        if draft.needsSlotBytes { readings.slotBytes = try? await weighSlots(.memory) }
-        return readings
     }
 
     /// - Returns: Whether this round has changed something, or has queried the nodes. A query may
@@ -86,40 +73,40 @@ extension ClusterService {
                         "the spec has changed since this plan was made; apply the new plan")))
             return true
         }
-        if let update = view.failureUpdate(at: now()) {
-            try await acting(for: .node).commit(update)
+        if let update = view.failureUpdate(at: service.now()) {
+            try await service.acting(for: .node).commit(update)
             return true
         }
         guard let spec = view.state.automation.spec,
             ClusterSpec.Goal.allCases.contains(where: { view.state.isAutomatic($0, by: spec) })
-                || published.plans.needsRefresh(in: view, at: now())
+                || service.published.plans.needsRefresh(in: view, at: service.now())
         else { return false }
-        var readings = sampledReadings(for: spec, in: view)
+        var readings = service.sampledReadings(for: spec, in: view)
         // Discard the answers if a maintenance has ended since, because its client may have stopped
         // a node after that node answered.
         if view.state.hasEndedMaintenance(after: survey?.index ?? .max) { survey = nil }
-        let age = survey?.time.duration(to: now()) ?? Self.surveyAgeLimit
+        let age = survey?.time.duration(to: service.now()) ?? Self.surveyAgeLimit
         let recent = age < Self.blockedSurveyInterval ? survey?.readings : nil
         if let survey, recent != nil || readings.memory.isEmpty {
             readings.memory = survey.readings.memory
         }
         readings.slotBytes = recent?.slotBytes ?? readings.slotBytes
-        let plan = ClusterPlan(for: spec, in: view, readings: readings, at: now())
+        let plan = ClusterPlan(for: spec, in: view, readings: readings, at: service.now())
         let lacksWeights = plan.needsSlotBytes && survey?.isWeighed != true
         if age >= Self.surveyInterval(for: plan, in: view.state) || lacksWeights {
-            let answers = await self.readings(for: plan, in: view, beside: readings)
-            survey = (answers, now(), view.raft.applied.rawValue, plan.needsSlotBytes)
+            let answers = await service.readings(for: plan, in: view, beside: readings)
+            survey = (answers, service.now(), view.raft.applied.rawValue, plan.needsSlotBytes)
             return true
         }
-        published.plans.record(plan, in: view, at: now())
+        service.published.plans.record(plan, in: view, at: service.now())
         let due = plan.steps.first { $0.isReady && view.state.isAutomatic($0.goal, by: spec) }
         guard let step = due else { return try await endPlanJob(after: plan, in: view) }
         var condition: Precondition? = Precondition(
             cluster: view.state.id, subject: .topology, revisions: [view.state.revision])
         if Mutant.stepGuardIgnored.isPlanted { condition = nil }
-        var caller = caller
+        var caller = service.caller
         caller.reason = step.reason
-        _ = try await acting(for: caller).start(
+        _ = try await service.acting(for: caller).start(
             step.job, for: .step(step.goal, because: step.reason), createdBy: Job.autopilot,
             idempotencyKey: nil, expecting: condition)
         return true
@@ -153,7 +140,8 @@ extension ClusterService {
     /// Ends the job without an audit record, because the audit log already has the operator's
     /// request and each step.
     private func end(_ job: Job, _ status: Job.Status) async throws(ClusterError) {
-        try await acting(for: .node).commit(.endJob(job.id, status, at: wallMilliseconds()))
+        try await service.acting(for: .node).commit(
+            .endJob(job.id, status, at: service.wallMilliseconds()))
     }
 }
 
@@ -165,15 +153,15 @@ extension ClusterView {
     }
 
     /// Whether this node leads a cluster that has, or has had, a spec.
-    var isPiloting: Bool { isLeading && state.automation.specRevision > 0 }
+    fileprivate var isPiloting: Bool { isLeading && state.automation.specRevision > 0 }
 }
 
 extension ClusterPlan {
-    fileprivate func needsMemory(in state: ClusterState) -> Bool {
+    func needsMemory(in state: ClusterState) -> Bool {
         !steps.isEmpty || lacksRoom || state.outages.contains { $0.kind == .memoryFull }
     }
 
-    fileprivate var needsSlotBytes: Bool {
+    var needsSlotBytes: Bool {
         lacksRoom || steps.contains { if case .migration = $0.job { true } else { false } }
     }
 
