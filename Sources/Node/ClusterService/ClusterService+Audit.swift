@@ -52,42 +52,4 @@ extension ClusterService {
             subject: summary.subject,
             detail: [summary.name, summary.detail].filter { !$0.isEmpty }.joined(separator: " "))
     }
-
-    /// Commits the buffered records until the task is cancelled.
-    ///
-    /// Any client can cause refusals. So after committing a batch of refusals, a node waits one
-    /// second per member of the cluster. All nodes together then add one log entry per second on
-    /// average.
-    package func flushAudit() async {
-        var refusalsDue = Instant.zero
-        for await _ in audit.additions.stream { await drainAudit(refusalsDue: &refusalsDue) }
-    }
-
-    /// Commits batches until the buffer is empty. It pauses after each batch, to limit the rate of
-    /// log entries that clients without a role can cause.
-    ///
-    /// - Parameter refusalsDue: When the next batch of refusals may be committed.
-    /// - Returns: False if the task is cancelled or the node stops first.
-    @discardableResult
-    package func drainAudit(refusalsDue: inout Instant) async -> Bool {
-        var batch: [AuditRecord] = []
-        while !batch.isEmpty || !audit.isEmpty {
-            guard !Task.isCancelled, !published.isClosed else { return false }
-            if batch.isEmpty { batch = audit.take(.change) }
-            if batch.isEmpty, refusalsDue <= now() { batch = audit.take(.refusal) }
-            if let kind = batch.first?.kind, await flush(batch) {
-                batch = []
-                if kind == .refusal { refusalsDue = deadline(.seconds(view.state.nodes.count)) }
-            }
-            await control.sleep(for: .milliseconds(100))
-        }
-        return true
-    }
-
-    /// - Returns: Whether the log has the records.
-    private func flush(_ batch: [AuditRecord]) async -> Bool {
-        let view = view
-        guard view.isStable, view.leader != nil else { return false }
-        return (try? await commit(.audit(batch))) != nil
-    }
 }

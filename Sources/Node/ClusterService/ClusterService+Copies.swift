@@ -70,18 +70,6 @@ extension ClusterService {
         imports.begin(job, credentials, reportingTo: acting(for: .node))
     }
 
-    /// Starts the upload jobs that belong to this process, until the task is cancelled. The request
-    /// that created such a job may never have learned that it was committed. Uploads need no
-    /// password, so they can start without that request.
-    package func beginUploads() async {
-        while !Task.isCancelled {
-            for job in view.state.jobs where job.importRequest?.upload != nil {
-                begin(job, ImportCredentials())
-            }
-            try? await Task.sleep(for: .milliseconds(500))
-        }
-    }
-
     /// Commits an entry of a `CopyControl`, and returns when this node has applied it.
     package func record(_ command: ClusterCommand) async throws(ClusterError) {
         try await commit(command)

@@ -49,25 +49,3 @@ final class UsageHistory: Sendable {
         }
     }
 }
-
-extension ClusterService {
-    /// Samples this node's usage until the task is cancelled.
-    package func runUsageSampling() async {
-        while !Task.isCancelled {
-            await sampleUsage()
-            await control.sleep(for: UsageSample.interval)
-        }
-    }
-
-    /// Adds one sample to the history.
-    ///
-    /// Sampling fails while the node starts or stops, and while a slow script keeps it busy. These
-    /// states are reported elsewhere, so the error is dropped. The history then has a gap instead
-    /// of zeros or repeated values. Each sample has its own time, so rates across a gap are right.
-    package func sampleUsage() async {
-        guard let responder = try? published.responder else { return }
-        let read = countingKeys(responder.usage)
-        guard let usage = try? await withKeys(isShort: true, read) else { return }
-        responder.history.append(usage, at: now())
-    }
-}

@@ -87,7 +87,7 @@ struct Node {
         let tokenWatch = Task { try? await tokens.watch() }
         defer { tokenWatch.cancel() }
         let work = startLoops(of: service)
-        let audit = Task { await service.flushAudit() }
+        let audit = Task { await AuditFlusher(service).run() }
         defer { audit.cancel() }
         await waitForShutdown(of: service, reloading: runtime, certificates)
         for task in work { task.cancel() }
@@ -120,11 +120,11 @@ struct Node {
     /// The service's own work, which ends before the node hands over.
     private func startLoops(of service: ClusterService) -> [Task<Void, Never>] {
         [
-            Task { await service.beginUploads() }, Task { await Autopilot(service).run() },
+            Task { await UploadStarter(service).run() }, Task { await Autopilot(service).run() },
             Task { await MaintenanceGranter(service).run() }, Task { await service.runArchive() },
             Task { await ShardRecoveryRunner(service).run() },
-            Task { await service.runUsageSampling() },
-            Task { [log] in await service.runKeyOriginReports { Self.warn(of: $0, log) } },
+            Task { await UsageSampler(service).run() },
+            Task { [log] in await KeyOriginReporter(service).run { Self.warn(of: $0, log) } },
         ]
     }
 

@@ -38,7 +38,7 @@ import Testing
             caller.address = "10.0.0.\(number % 100):\(number)"
             service.recordRefusal(of: caller, because: "wrong password")
         }
-        let flusher = Task { [service] in await service.flushAudit() }
+        let flusher = Task { [service] in await AuditFlusher(service).run() }
         defer { flusher.cancel() }
         _ = await control.published.view(by: .distantFuture) { !$0.state.audit.refusals.isEmpty }
         #expect(state.audit.refusals.count == AuditBuffer.refusalLimit + 1)

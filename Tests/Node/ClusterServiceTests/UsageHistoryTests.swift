@@ -7,10 +7,10 @@ import Testing
     @Test func `a sample that fails leaves a gap`() async {
         let control = ScriptedControl(ViewDraft(nodes: 3))
         // A node that is still starting has no source of usage.
-        await ClusterService(control).sampleUsage()
+        await UsageSampler(ClusterService(control)).sample()
         control.advance(by: .seconds(10))
         let service = ClusterService(control, keyCount: 7, memory: [:])
-        await service.sampleUsage()
+        await UsageSampler(service).sample()
         let view = service.view
         let history = await service.usageHistory(of: [view.selfID], in: view)
         let samples = history[view.selfID] ?? []
@@ -22,7 +22,7 @@ import Testing
         let service = ClusterService(control, keyCount: 7, memory: [:])
         for _ in 0..<40 {
             control.advance(by: .seconds(10))
-            await service.sampleUsage()
+            await UsageSampler(service).sample()
         }
         let view = service.view
         let history = await service.usageHistory(of: [view.selfID], in: view)

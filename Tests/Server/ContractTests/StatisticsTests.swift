@@ -22,7 +22,7 @@ import Testing
     @Test func `each node that answers returns its own history, but only on request`() async throws
     {
         try await RunningAPI.runPair { first, second in
-            for api in [first, first, second] { await api.service.sampleUsage() }
+            for api in [first, first, second] { await UsageSampler(api.service).sample() }
             let full = try await second.send(.get("/v1/nodes/stats?include_history=true"))
             let nodes = try JSONReader.read(NodeStatisticsListDocument.self, from: full.body).nodes
             let counts: [Int?] = nodes.map { $0.history?.count }

@@ -76,7 +76,9 @@ private struct UserClient: ServiceClient {
             // As for `FLUSHALL`, the record waits at the node for an entry of its own.
             acting.recordChange(ChangeSummary("flush_keys", of: "node:\(service.view.selfID)"))
             var refusalsDue = Instant.zero
-            if await service.drainAudit(refusalsDue: &refusalsDue) { checker.recorded(request) }
+            if await AuditFlusher(service).drain(refusalsDue: &refusalsDue) {
+                checker.recorded(request)
+            }
         }
     }
 

@@ -52,7 +52,7 @@ struct RunningAPI: Sendable {
                 try? await Task.sleep(for: .milliseconds(5))
             }
         }
-        let auditing = Task { await service.flushAudit() }
+        let auditing = Task { await AuditFlusher(service).run() }
         defer { auditing.cancel() }
         let running = RunningAPI(
             cluster: cluster, persistence: persistence, uploads: uploads, port: port,
