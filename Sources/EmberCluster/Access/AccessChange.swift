@@ -1,11 +1,12 @@
-/// An entry of the log about users and tokens. It does not move the revision of the topology.
+/// A change to users or tokens, as an entry of the Raft log. It leaves ``ClusterState/revision``
+/// unchanged.
 public enum AccessChange: Hashable, Sendable {
     /// Adds or replaces users, all or none. The ``User/revision`` of each is the one that the
     /// proposer saw, and the entry is refused if the user has changed since.
     case setUsers([User])
     /// Removes those of the users that exist, with their tokens.
     case deleteUsers([String])
-    /// Adds a token. The same request with another secret changes nothing.
+    /// Adds a token. A repeated request changes nothing, even if it has generated another secret.
     case createToken(Token)
     /// Removes the token, if it still has this revision.
     case deleteToken(String, revision: Revision)

@@ -12,7 +12,7 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
 
     /// The record's sequence number in the cluster, from 1; 0 until the log has the record.
     public package(set) var id: UInt64 = 0
-    /// Index of the entry that brought the record; 0 until then.
+    /// The index of the Raft log entry that added the record; 0 until then.
     public package(set) var revision: Revision = 0
     /// Whether this is a change or a refusal. ``AuditLog`` keeps the two in separate tables.
     public let kind: Kind
@@ -26,7 +26,7 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
     public let address: String
     /// The request without its arguments: `POST /v1/nodes`, `CLUSTER MEET`.
     public let action: String
-    /// Why, in the client's own words; empty if it gave no reason.
+    /// The reason that the client gave for its request; empty if it gave none.
     public let reason: String
     /// The changed object, such as `node:<id>`; empty in a refusal.
     public let subject: String

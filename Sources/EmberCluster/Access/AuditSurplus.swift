@@ -16,7 +16,7 @@ extension [AuditRecord] {
     }
 
     /// Groups the records by `key`, and takes `count` of them one by one from the largest group.
-    /// Among equal groups, the one that began first loses.
+    /// Among groups of equal size, it takes from the one with the oldest record.
     ///
     /// - Returns: The groups that lose records, and how many.
     private func shares(

@@ -1,5 +1,5 @@
-/// Somebody who may use the cluster, on both ports and on every node (see "Access" in
-/// ClusterService/DESIGN.md).
+/// Somebody who may use the cluster, through the Redis port or the HTTP API, and on every node (see
+/// "Access" in ClusterService/DESIGN.md).
 public struct User: Identifiable, Hashable, Sendable {
     /// The user's unique name. ``problem(ofName:)`` has the rules for it.
     public let name: String
@@ -42,13 +42,14 @@ public struct User: Identifiable, Hashable, Sendable {
     public static let defaultName = "default"
     /// The user of a node's bootstrap token. It is never in the log.
     public static let bootstrapName = "bootstrap"
-    /// The user as which an import writes to members. It is never in the log.
+    /// The name of the built-in user as which an import writes keys to the cluster's nodes. This
+    /// user is never stored in the log.
     public static let importName = "ember-import"
     /// The rules that allow everything.
     public static let allRules = ["~*", "&*", "+@all"]
 
-    /// The maximum number of users in a cluster. With the largest rules they still fit into one
-    /// restore request.
+    /// The maximum number of users in a cluster. It is chosen so that all users of a backup fit
+    /// into one restore request, even if each has the longest rules.
     public static let countLimit = 1_000
     /// The maximum number of passwords of one user. A rotation needs two.
     public static let passwordLimit = 16
@@ -108,7 +109,7 @@ public struct User: Identifiable, Hashable, Sendable {
             && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
     }
 
-    /// Why the log does not take this user; nil if it does.
+    /// The validation error if the user cannot be stored; nil if the user is valid.
     package var refusal: ClusterError? {
         if let problem = Self.problem(ofName: name) {
             return .invalidArgument(pointer: "name", message: problem)

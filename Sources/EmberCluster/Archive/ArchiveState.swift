@@ -2,32 +2,36 @@
 // archive's storage location list what can be restored. The log decides which leader writes the
 // next manifest, and keeps the requests that this manifest must include.
 
-/// The archive, as the log knows it.
+/// The part of the cluster's state that concerns the archive. A *manifest* is a file in the archive
+/// that lists what can be restored.
 package struct ArchiveState: Hashable, Sendable {
-    /// The random ids of the leaders that have claimed the archive, oldest first. Only the last one
-    /// writes manifests. An earlier one may have written the manifest after
-    /// ``ArchiveSummary/manifest`` without recording it in the log. Empty while the archive is off.
+    /// Random ids of the leaders that have claimed the right to write the archive's manifest (its
+    /// table of contents), oldest first. Only the last one may write. The others are kept because
+    /// one of them may have stored a manifest without recording it in the log. Empty while the
+    /// archive is off.
     package var writers: [UInt64] = []
-    /// Whether an operator wants the next writer to go on with whatever the location has.
+    /// Whether an operator has reset the archive, so that the next leader accepts whatever the
+    /// bucket or directory contains.
     package var adoptsLocation = false
     package var summary = ArchiveSummary()
     /// Why archiving has stopped; nil while it works.
     package var trouble: ArchiveTrouble?
-    /// The requests that no recorded manifest includes yet, oldest first.
+    /// Changes that still have to be written to the archive's manifest, oldest first.
     package var pending: [PendingRequest] = []
     package var schedules: OrderedTable<BackupSchedule> = OrderedTable()
-    /// The latest rounds of `FLUSHALL` or `FLUSHDB`, in order of arrival; at most
-    /// ``FlushRound/countLimit``.
+    /// The latest `FLUSHALL` or `FLUSHDB` commands, grouped across shards, in order of arrival; at
+    /// most ``FlushRound/countLimit``.
     package var flushes: [FlushRound] = []
-    /// A summary of the unresolved rounds that did not fit into ``flushes``; nil if there are none.
+    /// A summary of the flushes that were neither undone nor dismissed, and did not fit into
+    /// ``flushes``; nil if there are none.
     package var furtherFlushes: FurtherFlushes?
     /// The subjects of the findings about lost keys that an admin has dismissed. Oldest first.
     package var dismissed: [String] = []
 
     /// The maximum length of ``writers``: this many leaders in a row may fail to record a manifest.
     package static let writerLimit = 16
-    /// The maximum length of ``pending``, which grows in every snapshot while the location is
-    /// unavailable. Beyond this limit, requests are dropped and the archive has a gap.
+    /// The maximum length of ``pending``, which grows in every snapshot while the archive's storage
+    /// is unavailable. Beyond this limit, requests are dropped and the archive has a gap.
     package static let pendingLimit = 4_096
     /// The maximum length of ``dismissed``. It exceeds the number of findings that can be dismissed
     /// at one time.
@@ -41,7 +45,8 @@ package struct ArchiveState: Hashable, Sendable {
     /// it.
     package var isOn: Bool { !writers.isEmpty }
 
-    /// Whether a node has been unable to use the location for some seconds, as when it is full.
+    /// Whether a node has been unable to use the archive's bucket or directory for some seconds,
+    /// for example because it is full.
     package var isUnavailable: Bool { trouble?.kind == .unavailable }
 
     /// Makes room in ``pending`` by dropping requests. Requests that remove backups stay, because
@@ -57,13 +62,16 @@ package struct ArchiveState: Hashable, Sendable {
     }
 }
 
-/// The facts of the last recorded manifest that every node needs.
+/// A summary of the archive's latest manifest (its table of contents), so that nodes need not read
+/// the manifest itself.
 package struct ArchiveSummary: Hashable, Sendable {
-    /// The end of a shard's stream in the archive. Members keep their append-only log from here on.
+    /// How far a shard's replication stream has been archived. The shard's members keep their
+    /// append-only log from this offset on.
     package struct Position: Identifiable, Hashable, Sendable {
         package let history: History
         package let offset: UInt64
-        /// Names the run of segments that ends here.
+        /// The id of the run that ends at this offset. A run is the sequence of archive files that
+        /// one primary has written.
         package let run: UInt64
 
         package init(in history: History, offset: UInt64, run: UInt64) {
@@ -79,7 +87,8 @@ package struct ArchiveSummary: Hashable, Sendable {
     package var manifest: UInt64 = 0
     /// The entry of ``ArchiveState/writers`` that wrote the manifest.
     package var writer: UInt64 = 0
-    /// The manifest that has closed all streams. Runs that began before it are not listed.
+    /// The number of the last manifest that ended all archived streams. Later manifests ignore the
+    /// runs (one primary's sequence of archive files) that began before it.
     package var closingManifest: UInt64 = 0
     package var positions: OrderedTable<Position> = OrderedTable()
     /// The latest gapless range of times that can be restored, in Unix milliseconds.
@@ -89,8 +98,8 @@ package struct ArchiveSummary: Hashable, Sendable {
     package var backupCount = 0
     /// The total stored size in bytes of all objects that the manifest lists.
     package var byteCount = 0
-    /// A clause about the object that was last found to be missing or unreadable. Nil if there is
-    /// none, or if a backup on request or by a schedule has followed.
+    /// A description of the archive object that was last found missing or unreadable. Nil if there
+    /// is none, or if a requested or scheduled backup has been made since.
     package var damage: String?
     /// A clause that says why the leader keeps failing to check, merge or delete objects.
     package var maintenanceError: String?
@@ -110,7 +119,8 @@ package struct ArchiveSummary: Hashable, Sendable {
         damage = other.damage
     }
 
-    /// Cuts a clause, which may quote a server, to at most ``textByteLimit`` bytes.
+    /// Cuts an error text to at most ``textByteLimit`` bytes. It may be long because it quotes the
+    /// storage server.
     package static func shortened(_ clause: String) -> String {
         String(clause.unicodeScalars.prefix(textByteLimit / 4))
     }
@@ -120,7 +130,7 @@ package struct ArchiveSummary: Hashable, Sendable {
 package struct ArchiveTrouble: Hashable, Sendable {
     /// The kind of problem. The raw values are in the log.
     package enum Kind: UInt8, Hashable, Sendable, CaseIterable {
-        /// A node cannot use the location now, or has none.
+        /// A node cannot reach or write the archive's bucket or directory, or has none configured.
         case unavailable
         /// The manifests in the location differ from those that the log has recorded. Only an
         /// operator can resolve this.
@@ -128,7 +138,7 @@ package struct ArchiveTrouble: Hashable, Sendable {
     }
 
     package let kind: Kind
-    /// A clause of at most ``AuditRecord/textByteLimit`` bytes.
+    /// A description of the problem, of at most ``AuditRecord/textByteLimit`` bytes.
     package let message: String
 
     package init(_ kind: Kind, _ message: String) {
@@ -137,18 +147,21 @@ package struct ArchiveTrouble: Hashable, Sendable {
     }
 }
 
-/// A change to the archive's catalog that the log keeps until a manifest includes it.
+/// A change to the archive's table of contents. It waits in the cluster's state until the leader
+/// has written it to a manifest file.
 package enum CatalogRequest: Hashable, Sendable {
-    /// Slots have changed hands, or were opened or closed.
+    /// Records which shards now hold some slots, after their owners changed or a key-by-key
+    /// migration began or ended.
     case tenures([Tenure])
-    /// The tenures of all slots. Earlier changes may be missing, so the archive has a gap.
+    /// Records anew which shard holds each slot. Earlier changes of owners may be missing, so the
+    /// restorable window has a gap here.
     case restart([Tenure])
     case createPoint(RestorePoint)
     case deletePoint(String)
     case deleteBackup(JobID)
-    /// Retention has expired the restorable times that begin with this backup, and also the backup
-    /// itself unless `keepsBackup` is set. Usually only the next manifest records that. This
-    /// request exists because no manifest can be written to a full location.
+    /// Gives up the restorable times that depend on this backup, and also the backup itself unless
+    /// `keepsBackup` is set. Expiry is normally just written to the next manifest. It goes through
+    /// the log when the archive's storage is too full to take a manifest.
     case expire(JobID, keepsBackup: Bool)
 
     /// Whether objects may be deleted because of this request before a manifest includes it.
@@ -160,7 +173,7 @@ package enum CatalogRequest: Hashable, Sendable {
     }
 }
 
-/// A request with the index of its entry.
+/// A catalog request that waits for a manifest, with the index of the log entry that made it.
 package struct PendingRequest: Hashable, Sendable {
     package let index: Revision
     package let request: CatalogRequest
@@ -174,7 +187,8 @@ package struct PendingRequest: Hashable, Sendable {
 /// A change of the archive's part of the log.
 public struct ArchiveChange: Hashable, Sendable {
     package enum Step: Hashable, Sendable {
-        /// A leader with a location becomes the writer. The first one turns the archive on.
+        /// Makes the leader with this random id the only writer of the archive's manifests. The
+        /// first claim turns the archive on.
         case claim(writer: UInt64)
         /// Records that the writer has stored this manifest, which includes the pending requests up
         /// to the index `through`.
@@ -186,7 +200,8 @@ public struct ArchiveChange: Hashable, Sendable {
         case request(CatalogRequest)
         case setSchedule(BackupSchedule)
         case deleteSchedule(String)
-        /// Turns the archive off. The next leader with a location goes on with what it finds there.
+        /// Turns the archive off. The next leader that has an archive configured turns it on again,
+        /// and accepts whatever the bucket or directory contains.
         case reset
         /// Ends the finding about this subject.
         case dismiss(subject: String)
@@ -217,7 +232,7 @@ public struct ArchiveChange: Hashable, Sendable {
 }
 
 extension ClusterCommand {
-    /// The entry for one step of the archive.
+    /// Wraps a change of the archive's state in a log entry.
     package static func archive(_ step: ArchiveChange.Step) -> Self {
         .changeArchive(ArchiveChange(step))
     }

@@ -1,6 +1,6 @@
 /// When the leader starts backups, and how long it keeps them.
 package struct BackupSchedule: Identifiable, Hashable, Sendable {
-    /// Its name; see ``ArchiveState/isName(_:)``.
+    /// The schedule's name. It must satisfy ``ArchiveState/isName(_:)``.
     package let id: String
     /// The times at which backups start, as the text of a ``CronLine``.
     package var cron: String
@@ -27,7 +27,7 @@ package struct BackupSchedule: Identifiable, Hashable, Sendable {
     /// When its next backup is due, in Unix milliseconds. Missed times count as one.
     package var dueAt: Int64? { (try? CronLine(cron))?.next(after: coveredUntil) }
 
-    /// Why the log does not take the schedule.
+    /// The validation error if the schedule cannot be stored; nil if it is valid.
     package var refusal: ClusterError? {
         guard ArchiveState.isName(id) else {
             return .invalidArgument(
@@ -72,6 +72,8 @@ package struct CronLine: Hashable, Sendable {
     /// cron, this holds when both fields are restricted.
     private let takesEitherDay: Bool
 
+    /// Parses the five fields of a cron line.
+    ///
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)``, which names the field.
     package init(_ text: String) throws(ClusterError) {
         let words = (Self.aliases[text] ?? text).split(separator: " ")

@@ -1,11 +1,12 @@
 extension ClusterState {
-    /// The archive's part of ``automation``.
+    /// The state of the archive. It is stored in ``automation``.
     package var archive: ArchiveState {
         get { automation.archive }
         set { automation.archive = newValue }
     }
 
-    /// Whether primaries put marks of time into their streams, and archive them.
+    /// Whether primaries write timestamps into their replication streams, and copy the streams to
+    /// the archive.
     package var archivesStreams: Bool { archive.isOn && settings.archivesContinuously }
 
     mutating func changeArchive(_ change: ArchiveChange, _ index: Revision) -> ApplyOutcome {
@@ -84,8 +85,8 @@ extension ClusterState {
     private mutating func claim(by writer: UInt64, _ index: Revision) {
         guard archive.writers.last != writer else { return }
         if !archive.isOn { restartTenures(index) }
-        // Drop the second oldest writer, because the oldest is the most likely to have its manifest
-        // in the location.
+        // The list is full. Drop the second oldest writer, because the oldest has most likely
+        // written the manifest that is in the archive now.
         if archive.writers.count >= ArchiveState.writerLimit { archive.writers.remove(at: 1) }
         archive.writers.append(writer)
     }
@@ -116,9 +117,10 @@ extension ClusterState {
 
     /// Gives the archive a gap for the time in which `continuous_archive` was off.
     ///
-    /// The primaries wrote no marks then, so a key that moved within an open slot may be in neither
-    /// half at their cuts. The leader cannot be relied on to notice: if the location is slow, it
-    /// writes no manifest while the setting is off.
+    /// The primaries wrote no timestamps into their streams then, so a restore could miss a key
+    /// that moved between two shards in a key-by-key migration. The gap is recorded here because
+    /// the leader may not notice it: if the archive's storage is slow, it writes no manifest while
+    /// the setting is off.
     mutating func noteResumption(_ index: Revision) {
         if archive.pending.count >= ArchiveState.pendingLimit { archive.dropRequests() }
         restartTenures(index)
@@ -128,8 +130,8 @@ extension ClusterState {
         archive.pending.append(PendingRequest(.restart(tenures(of: .all)), at: index))
     }
 
-    /// The current tenures of these slots. An unassigned slot counts for its last owner, because
-    /// that shard still has the keys.
+    /// Returns which shards hold the keys of these slots now. An unassigned slot counts for its
+    /// last owner, because that shard still has the keys.
     package func tenures(of slots: SlotSet) -> [Tenure] {
         var tenures: [Tenure] = []
         for slot in slots.slots {
@@ -152,7 +154,7 @@ extension ClusterState {
 }
 
 extension ClusterError {
-    /// The cluster has no location for backups.
+    /// The error for a request that needs the archive when the cluster has none.
     package static let archiveIsOff = ClusterError.unsupported(
         "the cluster has no archive; start all nodes with the same --archive-url")
 

@@ -4,8 +4,8 @@
 /// The removal of all keys from one shard, or from one of its databases.
 package struct KeyFlush: Hashable, Sendable {
     package let shard: ShardID
-    /// When the flush happened, in Unix milliseconds. If the stream has time marks, this is the
-    /// time of the mark just before the flush.
+    /// When the flush happened, in Unix milliseconds. If the primary writes timestamps into its
+    /// replication stream, this is the timestamp just before the flush.
     package let time: Int64
     package let keyCount: Int
     /// The flushed database; nil if all keys of the shard were removed.
@@ -22,7 +22,8 @@ package struct KeyFlush: Hashable, Sendable {
     }
 }
 
-/// Flushes of different shards that one restore undoes together.
+/// A group of `FLUSHALL` or `FLUSHDB` commands that reached different shards at about the same
+/// time. One restore undoes them together.
 package struct FlushRound: Identifiable, Hashable, Sendable {
     /// The id of the round's first record in the audit.
     package let id: UInt64
@@ -35,7 +36,8 @@ package struct FlushRound: Identifiable, Hashable, Sendable {
     /// The longest time between two flushes of one round, in milliseconds. A client flushes the
     /// shards one after the other, so their times differ.
     package static let spread: Int64 = 5_000
-    /// How long a round is reported, in milliseconds. The alert `KeysFlushed` has the same time.
+    /// How long a flush is reported as a finding, in milliseconds. The alert `KeysFlushed` lasts
+    /// equally long.
     package static let lifetime: Int64 = 86_400_000
     /// The maximum number of rounds kept. Each round is a finding, so more would bury the other
     /// findings.
@@ -65,7 +67,8 @@ package struct FlushRound: Identifiable, Hashable, Sendable {
     }
 }
 
-/// The sum of the unresolved rounds that did not fit into ``FlushRound/countLimit``.
+/// A summary of the flushes that were neither undone nor dismissed, and that exceeded
+/// ``FlushRound/countLimit``.
 package struct FurtherFlushes: Hashable, Sendable {
     /// The id of the first round that was added.
     package let id: UInt64
@@ -103,7 +106,7 @@ extension ArchiveState {
             .max()
     }
 
-    /// Whether a restore has undone the flush that follows this mark. Only the latest flushes are
+    /// Whether a restore has undone the shard's flush at `time`. Only the latest flushes are
     /// remembered.
     package func hasUndoneFlush(of shard: ShardID, at time: Int64) -> Bool {
         flushes.contains {
@@ -126,8 +129,8 @@ extension ArchiveState {
     /// arrive in any order, so a flush joins the last round that began before it, or else the first
     /// round that began after it.
     fileprivate mutating func add(_ flush: KeyFlush, as id: UInt64, isArchived: Bool) {
-        // A restore stops each shard at its first flush since the round began. So this flush can
-        // only join a round that began after the shard's previous flush.
+        // A restore that undoes a round replays each shard only up to its first flush in that
+        // round. So this flush can only join a round that began after the shard's previous flush.
         let previous =
             flushes.flatMap(\.flushes)
             .filter { $0.shard == flush.shard && $0.time < flush.time }.map(\.time).max() ?? .min
@@ -171,7 +174,7 @@ extension RestoreRequest {
 }
 
 extension AuditLog {
-    /// The changes of the last entry that had any, oldest first.
+    /// The audit records that the most recent audited change has added, oldest first.
     package var latestChanges: [AuditRecord] {
         let revision = changes.last?.revision
         return changes.elements.reversed().prefix { $0.revision == revision }.reversed()

@@ -1,14 +1,14 @@
-/// A timestamp that a primary writes into its shard's stream (see "The archive" in
-/// KeyArchive/DESIGN.md).
+/// A timestamp that a primary writes into its shard's replication stream, so that a restore can
+/// replay the stream up to a given time (see "The archive" in KeyArchive/DESIGN.md).
 package struct TimeMark: Hashable, Sendable {
     /// Why the primary has written the mark. The raw values are in streams and objects.
     package enum Kind: UInt8, Hashable, Sendable, CaseIterable {
         case periodic
-        /// The next unit removes all keys.
+        /// The next write in the stream removes all keys.
         case flush
-        /// A restore point, or the arrival of keys in an open slot.
+        /// A restore point was created, or keys have arrived in a key-by-key migration.
         case point
-        /// The store has no keys at all, so a replay can begin here without a base.
+        /// The shard has no keys at this point, so a restore can replay from here without a backup.
         case empty
     }
 
@@ -19,7 +19,7 @@ package struct TimeMark: Hashable, Sendable {
     package let revision: Revision
     package let kind: Kind
 
-    /// The size in bytes of a mark in the stream, including the header of its unit.
+    /// The size in bytes of a timestamp in the replication stream, including its header.
     package static let byteCount: UInt64 = 25
 
     package init(_ kind: Kind, at time: Int64, revision: Revision) {
@@ -36,11 +36,12 @@ package struct TimeMark: Hashable, Sendable {
     }
 }
 
-/// A mark, and where it is in its stream. A restore *cuts* each stream at one of them.
+/// A timestamp in a shard's replication stream, with its offset. A restore replays each stream up
+/// to such a point.
 package struct StreamCut: Hashable, Sendable {
-    /// The history of the primary that has archived the mark.
+    /// Identifies the primary whose replication stream contains the timestamp.
     package let history: History
-    /// The stream's offset just after the mark.
+    /// The offset in the replication stream just after the timestamp.
     package let offset: UInt64
     package let mark: TimeMark
 
@@ -51,17 +52,18 @@ package struct StreamCut: Hashable, Sendable {
     }
 
     package var shard: ShardID { history.shard }
-    /// The stream's offset before the mark.
+    /// The offset in the replication stream just before the timestamp.
     package var start: UInt64 { offset - min(offset, TimeMark.byteCount) }
 }
 
 /// A name for one exact moment of the whole cluster.
 package struct RestorePoint: Identifiable, Hashable, Sendable {
-    /// Its name; see ``ArchiveState/isName(_:)``.
+    /// The restore point's name. It must satisfy ``ArchiveState/isName(_:)``.
     package let id: String
     /// The client that created the restore point, in the form of ``Job/createdBy``.
     package let createdBy: String
-    /// One cut for each shard that had keys. All were taken under one pause of writes.
+    /// The position in the replication stream of each shard that had keys. All positions were taken
+    /// while writes were paused in the whole cluster.
     package let cuts: [StreamCut]
 
     package init(_ name: String, createdBy: String, cuts: [StreamCut]) {
@@ -70,16 +72,18 @@ package struct RestorePoint: Identifiable, Hashable, Sendable {
         self.cuts = cuts
     }
 
-    /// Its earliest mark, in Unix milliseconds.
+    /// The time of the restore point: the earliest timestamp among its shards, in Unix
+    /// milliseconds.
     package var time: Int64 { cuts.map(\.mark.time).min() ?? 0 }
 }
 
 /// Records that one shard holds the keys of some slots from a given log entry on.
 package struct Tenure: Hashable, Sendable {
-    /// The shard that imports an open slot, and so holds some of its keys.
+    /// The target shard of a key-by-key migration, which already holds some keys of the slot.
     package struct Import: Hashable, Sendable {
         package let shard: ShardID
-        /// ``OpenSlot/opening``, which is the generation of the keys at the importing shard.
+        /// The log index at which the key-by-key migration began. The target stores it with the
+        /// keys that it receives.
         package let opening: Revision
 
         package init(by shard: ShardID, opening: Revision) {
@@ -88,13 +92,13 @@ package struct Tenure: Hashable, Sendable {
         }
     }
 
-    /// The revision from which the tenure holds. It applies to time marks with this revision or a
-    /// later one.
+    /// The topology revision from which the shard holds the slots. The record applies to stream
+    /// timestamps with this revision or a later one.
     package let revision: Revision
     package var slots: SlotSet
     package let shard: ShardID
     package let generation: Revision
-    /// The shard that imports the slot; nil unless the slot is open.
+    /// The target of a key-by-key migration of the slot; nil if there is no such migration.
     package let importer: Import?
 
     package init(

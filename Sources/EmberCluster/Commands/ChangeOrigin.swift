@@ -3,8 +3,8 @@
 public struct ChangeOrigin: Hashable, Sendable {
     /// The record that is added to the audit if the entry changes something.
     public let record: AuditRecord
-    /// The request's idempotency key. The entry is refused if the log has a ``Receipt`` for the
-    /// key; otherwise the entry leaves a receipt.
+    /// The request's idempotency key. Applying the entry stores a ``Receipt`` for the key, and a
+    /// later entry with the same key is refused.
     public let key: IdempotencyKey?
     /// The request's precondition. The entry is refused unless it holds.
     public let condition: Precondition?
@@ -44,7 +44,7 @@ public struct Receipt: Identifiable, Hashable, Sendable {
     /// The outcome of the request. It is never a refusal, because a refused request does not use up
     /// its key.
     public let outcome: ApplyOutcome
-    /// ``AuditRecord/subject`` of the request.
+    /// The object that the request has changed, such as `node:<id>`.
     public let subject: String
 
     /// Restores a receipt. ``ClusterCommand/requested(_:_:)`` makes new ones.
@@ -65,7 +65,8 @@ extension ClusterState {
     /// have replaced it.
     public func receipt(for key: String) -> Receipt? { receipts.last { $0.key.text == key } }
 
-    /// Why the request must not be carried out; nil when it may.
+    /// Checks the request's idempotency key and precondition. Returns the error, or nil if the
+    /// request may be carried out.
     package func refusal(of origin: ChangeOrigin) -> ClusterError? {
         if let key = origin.key, receipt(for: key.text) != nil {
             return .idempotencyKeyReused(key.text)
@@ -73,7 +74,8 @@ extension ClusterState {
         return origin.condition.flatMap { refusal(of: $0) }
     }
 
-    /// Records what the entry of a request has done.
+    /// Records the outcome of a client's request in the audit, and in a receipt if it has an
+    /// idempotency key.
     mutating func note(_ origin: ChangeOrigin, _ outcome: ApplyOutcome, _ index: Revision) {
         switch outcome {
         case .refused: return

@@ -1,6 +1,7 @@
 extension ClusterCommand {
-    /// The lowest feature level of a cluster whose log may have this entry. Members with binaries
-    /// that do not know the level cannot read it (see "Versions" in EmberCluster/DESIGN.md).
+    /// The feature level (format version) that the cluster needs before this entry may be written
+    /// to its log. Members with binaries that do not know the level cannot read it (see "Versions"
+    /// in EmberCluster/DESIGN.md).
     package var level: FeatureLevel {
         switch action {
         case .configure(let change): change.level
@@ -28,7 +29,7 @@ extension ClusterCommand {
 }
 
 extension ClusterError {
-    /// The cluster is below the level that a change needs.
+    /// Returns the error for a change that needs a higher feature level than the cluster has.
     package static func needs(_ level: FeatureLevel) -> ClusterError {
         .unsupported(
             """

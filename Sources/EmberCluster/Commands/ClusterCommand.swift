@@ -12,22 +12,22 @@ public enum ClusterCommand: Hashable, Sendable {
     case addNode(NodeAdmission)
     /// A node reports another address; its identity stays.
     case updateNode(NodeID, NodeAddress)
-    /// Removes a member and leaves a ``Tombstone``. Refused while
-    /// ``ClusterState/removalBlockers(of:)`` has any.
+    /// Removes a member, and records a ``Tombstone`` so that it cannot rejoin by itself. Refused if
+    /// ``ClusterState/removalBlockers(of:)`` returns a blocker.
     case removeNode(NodeID)
     /// Gives unassigned slots to shards. Either all assignments are made, or none.
     case assignSlots([SlotAssignment])
     /// Takes slots away from `shard`, or from whoever has them when nil.
     case unassignSlots(SlotSet, from: ShardID?)
-    /// Ends the quarantine of the slots that were taken from the shard at revision `upTo` or
-    /// earlier, because the shard no longer serves them.
+    /// Makes slots that were taken from the shard available to other shards, because it no longer
+    /// serves them. It covers the slots taken at revision `upTo` or earlier.
     case releaseSlots(ShardID, upTo: Revision)
     /// Sets the shard's config epoch to this entry's index, the highest there is.
     case bumpEpoch(ShardID)
     /// Stops this single-node cluster from serving, because it is about to join another cluster.
     case seal(ClusterSeal)
-    /// Removes the seal after the other cluster has refused the join, so that this node serves
-    /// again.
+    /// Lets this single-node cluster serve again, after the cluster that it tried to join has
+    /// refused it.
     case unseal(nonce: UInt64)
     /// Starts a job. The outcome is ``ApplyOutcome/job(_:)``, or a refusal if it conflicts with
     /// another one.
@@ -39,32 +39,35 @@ public enum ClusterCommand: Hashable, Sendable {
     /// Wraps a change that may be proposed more than once, so that it is applied only once. It is
     /// never nested in another `once`.
     indirect case once(ProposalStamp, ClusterCommand)
-    /// A node reports its ``ClusterNode/zone``.
+    /// Records the availability zone that a node reports.
     case labelNode(NodeID, zone: String)
     /// Sets the ports at which a node speaks TLS; nil if it has none.
     case announceTLS(NodeID, TLSPorts?)
-    /// Nodes form or join their cluster by themselves.
+    /// One step by which nodes form or join their cluster without an operator.
     case formation(FormationStep)
     /// An operator says whether a node should vote.
     case preferVoting(NodeID, VotingPreference)
     /// Gives a new Raft identity to a member that has lost its Raft state, and with it the promises
     /// it made as a voter. The node keeps its node id. A repeat is recognised by the nonce.
     case readmitNode(NodeID, nonce: UInt64)
-    /// A node that the planner has removed becomes a spare at this address, and a new member of the
-    /// Raft group. Refused without ``Tombstone/mayReturn``. A repeat is recognised by the nonce.
+    /// Lets a node that the autopilot has removed return as a spare at this address, with a new
+    /// Raft identity. Refused unless its ``Tombstone/mayReturn`` is set. A repeat is recognised by
+    /// the nonce.
     case rejoinNode(NodeID, NodeAddress, nonce: UInt64)
-    /// Makes this the process that acts for the node. Refused unless the boot that the log has for
-    /// the node is `after`, which is ``Boot/none`` if it has none.
+    /// Records which process runs the node now. It is a compare-and-swap: refused unless the
+    /// process on record is `after`, which is ``Boot/none`` if there is none.
     case admitProcess(NodeProcess, after: Boot)
     /// A change that is made only if the precondition still holds. Guarded commands are not nested.
     indirect case guarded(Precondition, ClusterCommand)
-    /// A change that a client has asked for. The change may be guarded, but not stamped.
+    /// A change that a client has asked for, with the request's details. It may wrap `guarded`, but
+    /// not `once`.
     indirect case requested(ChangeOrigin, ClusterCommand)
     /// Adds records to the audit, at most ``AuditRecord/batchLimit``. Without any it does nothing.
     case audit([AuditRecord])
-    /// Admits a sealed node. It becomes a member when it reports its arrival.
+    /// Accepts a node that has stopped serving its own cluster in order to join this one. It
+    /// becomes a full member with ``arriveNode(_:nonce:)``.
     case admitNode(NodeAdmission)
-    /// The node has cancelled its join before it arrived.
+    /// Undoes the admission of a node that has cancelled its join before completing it.
     case cancelJoin(NodeID, nonce: UInt64)
     /// The admitted node reports that it is a member now.
     case arriveNode(NodeID, nonce: UInt64)
@@ -82,12 +85,13 @@ public enum ClusterCommand: Hashable, Sendable {
     /// Replaces the shard's in-sync set, as reported by the primary that was set at `primarySince`.
     /// The members are in ascending order.
     case setInSync(ShardID, primarySince: Revision, [InSyncMember])
-    /// Gives the shard another primary. The old primary must already be fenced.
+    /// Gives the shard another primary. The proposer must have made sure that the old primary no
+    /// longer serves.
     case failOver(Failover)
     /// Changes the settings of the whole cluster.
     case configure(SettingsChange)
-    /// The longer leases from before the entry at this index have ended. It does nothing if the
-    /// length has changed again since.
+    /// Records that all leases of the former, longer length have expired. The index is that of the
+    /// entry that changed the length; nothing happens if it has changed again since.
     case expireLeases(before: Revision)
     /// An operator sets the zone or the promotion rule of a node.
     case describeNode(NodeID, NodeDescription)
@@ -109,7 +113,7 @@ public enum ClusterCommand: Hashable, Sendable {
     /// Opens a slot on its source and its target for a key-by-key migration. The job is a migration
     /// of that slot alone. ``endJob(_:_:at:)`` with ``Job/Status/cancelled`` moves the keys back.
     case openSlot(Job)
-    /// Closes both ends of an open slot, and ends its job.
+    /// Ends a key-by-key migration of a slot on both its source and its target, and ends its job.
     case closeSlot(SlotClosing)
     /// Confirms that an operation has closed slots to clients, or opens such slots for an admin.
     case changeClosure(ClosureChange)

@@ -30,8 +30,8 @@ extension ClusterState {
         return outcome
     }
 
-    /// Why the cluster refuses this kind of entry: it is sealed, or it uses the keyspace
-    /// `databases`. Nil if the kind is allowed.
+    /// Returns an error if this kind of entry is not allowed now, because the cluster is about to
+    /// join another one or uses numbered databases. Otherwise nil.
     private func refusal(ofKind command: ClusterCommand) -> ClusterError? {
         if let seal, !command.isAllowedWhileSealed { return .joining(target: seal.target) }
         return hasDatabases ? refusal(inDatabases: command) : nil
@@ -177,12 +177,13 @@ extension ClusterState {
                     message:
                         "the only node of the cluster cannot be removed; stop the process instead"))
         }
-        // A node that has not arrived serves nothing in this cluster.
+        // A node that has not finished joining serves nothing in this cluster.
         guard arrivals[node.id] == nil, let shard = shards[node.shard], shard.primary == node.id
         else { return blockers }
         let served = slots.slots(of: shard.id)
         if !served.isEmpty {
-            // If the shard has replicas, the blocker about replicas gives the advice instead.
+            // If the shard has replicas, leave out the advice, because the `hasReplicas` blocker
+            // has its own.
             let advice =
                 hasDatabases
                 ? "; add a replica first, then drain the node with POST /v1/drains"
@@ -216,7 +217,8 @@ extension ClusterState {
             let new = slots.assign(assignment.slots, to: assignment.shard)
             guard !new.isEmpty else { continue }
             generations.give(new, to: assignment.shard, at: index)
-            // Slots that return to their former owner need no quarantine any more.
+            // Slots are quarantined to keep other shards from serving them too early. That is
+            // needless once they return to their former owner.
             shrinkQuarantine(of: assignment.shard, by: new)
             shards[assignment.shard]?.revision = index
             hasChanged = true
@@ -294,8 +296,8 @@ extension ClusterState {
 }
 
 extension ClusterCommand {
-    /// Whether a sealed cluster accepts the entry. Such a cluster has promised its slots to another
-    /// cluster, so it accepts only the entries that the join needs.
+    /// Whether the entry is allowed while this cluster is about to join another one. It has
+    /// promised its slots to that cluster, so it accepts only the entries that the join needs.
     fileprivate var isAllowedWhileSealed: Bool {
         switch self {
         case .seal, .unseal, .form, .found, .advanceJob, .endJob, .blockJob, .releaseSlots,

@@ -13,14 +13,16 @@ extension ClusterState {
     /// keyspace `databases`, where that advice does not apply.
     package func clusterAdvice(_ text: String) -> String { hasDatabases ? "" : text }
 
-    /// Why the cluster cannot be formed in this keyspace; nil if it can, or has been.
+    /// Returns an error if the cluster cannot be formed with this kind of keyspace (hash slots or
+    /// numbered databases). Nil if it can, or already was.
     package func refusal(ofChoosing keyspace: KeyspaceKind) -> ClusterError? {
         guard keyspace != settings.keyspace else { return nil }
         guard !hasHadSlots else { return .fixedKeyspace(settings.keyspace) }
         return automation.spec?.refusalInDatabases
     }
 
-    /// Makes one shard of the members, and chooses the keyspace together with its slots.
+    /// Forms a cluster with numbered databases: puts the members into one shard, gives it all
+    /// slots, and sets the keyspace.
     mutating func layOutDatabases(_ members: [NodeID], _ index: Revision) -> ApplyOutcome {
         guard !hasDatabases else { return .unchanged }
         if let refusal = refusal(ofChoosing: .databases) { return .refused(refusal) }
@@ -36,7 +38,7 @@ extension ClusterState {
         switch command {
         case .assignSlots, .unassignSlots, .openSlot: return .oneShard
         case .createJob(let job):
-            // The drain of a replica or a spare is a migration without moves.
+            // Allow a migration that moves no slots, which is how a replica or a spare is drained.
             guard case .migration(let plan) = job.kind else { return nil }
             return plan.moves.isEmpty ? nil : .oneShard
         case .automate(.specify(let spec)): return spec?.refusalInDatabases
@@ -48,7 +50,8 @@ extension ClusterState {
         }
     }
 
-    /// Why a change of settings must not lead to this keyspace, or to this number of databases.
+    /// Returns an error if the changed settings have a keyspace or a number of databases that this
+    /// cluster cannot switch to.
     func refusal(ofKeyspaceIn changed: ClusterSettings) -> ClusterError? {
         guard changed.keyspace == settings.keyspace else {
             return hasHadSlots
@@ -88,14 +91,16 @@ extension ClusterSpec {
 }
 
 extension ClusterError {
-    /// The refusal of whatever moves slots in the keyspace `databases`.
+    /// The error for any request to move slots in a cluster with numbered databases, which has only
+    /// one shard.
     package static let oneShard = ClusterError.unsupported(
         """
         a cluster with keyspace 'databases' keeps all keys on one shard; to scale out, restore a \
         backup of database 0 into a cluster with keyspace 'slots'
         """)
 
-    /// The refusal of a join that involves a cluster with databases, unless a blank node joins it.
+    /// The error for a join that involves a cluster with numbered databases. Only a new, empty node
+    /// may join such a cluster.
     package static let joinsDatabases = ClusterError.unsupported(
         """
         a cluster with keyspace 'databases' cannot join another cluster, and accepts only single \

@@ -2,12 +2,14 @@
 // "Forming by itself" in ClusterEngine/DESIGN.md).
 
 extension ClusterState {
-    /// Whether the founders have decided on this cluster, and it has no shards with slots yet.
+    /// Whether the initial nodes have agreed to form this cluster, but its slots are not assigned
+    /// yet.
     package var awaitsFounders: Bool {
         formation.decision != nil && !formation.isLaidOut && slots.assignedCount == 0
     }
 
-    /// Whether this is a single-node cluster that has no slots and was never laid out.
+    /// Whether this is a new single-node cluster that has no slots and was never divided into
+    /// shards.
     package var isBlank: Bool {
         nodes.count - arrivals.count <= 1 && slots.assignedCount == 0 && !formation.isLaidOut
     }
@@ -17,8 +19,9 @@ extension ClusterState {
         newcomer.predecessors.compactMap { nodes[$0] }.filter { $0.address == .none }
     }
 
-    /// The shards without slots whose primaries are newcomers, or spares of a spec. Such a node may
-    /// still become a replica, so it gets slots only if a request names it explicitly.
+    /// The shards without slots whose primary is still joining by itself, or is a spare that the
+    /// autopilot may use. Such a node may still become a replica, so it gets slots only if a
+    /// request names it explicitly.
     package var provisionalShards: Set<ShardID> {
         let waiting = shards.filter {
             formation.newcomers[$0.primary] != nil || shapingSpec != nil && $0.replicas.isEmpty
@@ -26,15 +29,16 @@ extension ClusterState {
         return Set(waiting.map(\.id).filter { slots.slots(of: $0).isEmpty })
     }
 
-    /// Whether an operator has removed the node. A node that cancels its own join also gets a
-    /// tombstone, but does not count here, because it is still a newcomer.
+    /// Whether an operator has removed the node. A node that has cancelled its own join is also
+    /// recorded as removed, but does not count here, because it is still trying to join.
     package func hasExpelled(_ id: NodeID) -> Bool {
         tombstones[id] != nil && formation.newcomers[id] == nil
     }
 
     /// The entry that gives a new cluster its first spec (see "Planner and impact" in
-    /// ClusterEngine/DESIGN.md). It precedes the entry of the slots, so no crash leaves a formed
-    /// cluster without it. The spec has no number of shards, so it contradicts no move of slots.
+    /// ClusterEngine/DESIGN.md). It is proposed before the slots are assigned, so that a crash
+    /// cannot leave a formed cluster without a spec. The spec leaves the number of shards open, so
+    /// that operators can still move slots freely.
     ///
     /// - Returns: Nil if the cluster has slots, or has or had a spec.
     package func firstSpec(replicasPerShard: Int) -> ClusterCommand? {
@@ -101,8 +105,8 @@ extension ClusterState {
         if hasExpelled(newcomer.id) { return .refused(.joinRefused(.removed)) }
         guard nodes[newcomer.id] == nil else { return .unchanged }
         var newcomers = formation.newcomers
-        // An earlier newcomer at this address lost its disk before it got its role. The new one
-        // replaces it, and inherits its predecessors.
+        // An earlier node that was joining at this address lost its disk before it got its role.
+        // The new node replaces it, and also the dead members that it was going to replace.
         let earlier = newcomers.filter { $0.address.clashes(with: newcomer.address) }
         var known: [NodeID] = []
         for id in earlier.flatMap(\.predecessors) + newcomer.predecessors
@@ -112,8 +116,8 @@ extension ClusterState {
         for other in earlier { newcomers[other.id] = nil }
         if newcomers.count >= Newcomer.countLimit { newcomers.removeAll { nodes[$0.id] == nil } }
         guard newcomers.count < Newcomer.countLimit else { return .refused(.overloaded) }
-        // Keep the first predecessor, which determines the shard, and the last, which holds the
-        // address.
+        // The list of dead members at this address is too long. Keep the first, which determines
+        // the shard to join, and the last, which still holds the address.
         while known.count > Newcomer.predecessorLimit { known.remove(at: 1) }
         newcomers[newcomer.id] = newcomer
         newcomers.update(newcomer.id) { $0.predecessors = known }

@@ -1,7 +1,7 @@
 // The log's decisions about nodes that join or leave. `ClusterEngine+Joining` describes the
 // protocol.
 
-/// An admitted node that has not yet reported its arrival.
+/// A node that the cluster has admitted, but that has not yet confirmed that it has joined.
 ///
 /// Until then it may still serve its slots in its old cluster, and it may cancel the join.
 package struct Arrival: Identifiable, Hashable, Sendable {
@@ -41,7 +41,7 @@ extension ClusterState {
                 return .refused(
                     .joinRefused(.memberElsewhere(known.id, address: known.address.resp)))
             }
-            // The node never arrived for its earlier admission.
+            // The node never completed its earlier join, so cancel that one first.
             _ = withdraw(known.id, arrival.nonce, index)
         }
         let holder = self.holder(of: admission.address, but: admission.id)
@@ -49,8 +49,8 @@ extension ClusterState {
             return .refused(
                 .joinRefused(.addressTaken(by: holder.id, address: holder.address.resp)))
         }
-        // The leader refuses older binaries itself. This admission was proposed before the level
-        // rose, so the joiner asks again.
+        // The cluster's feature level rose after the leader had checked the joining node's version.
+        // Refuse for now, so that the node asks again and is checked again.
         guard nodes[admission.id] != nil || admission.level >= featureLevel.number else {
             return .refused(
                 .notReady("the cluster's feature level was raised during the join; try again"))
@@ -65,15 +65,15 @@ extension ClusterState {
         return outcome
     }
 
-    /// The node reports its arrival as a member.
+    /// Completes the join of an admitted node, which confirms that it is a member now.
     mutating func arrive(_ id: NodeID, _ nonce: UInt64) -> ApplyOutcome {
         guard arrivals[id]?.nonce == nonce else { return .unchanged }
         arrivals[id] = nil
         return .changed
     }
 
-    /// Lets a node that the planner has removed return as a spare. Only one process of the node can
-    /// succeed, and none can after an operator has removed the node.
+    /// Lets a node that the autopilot has removed return as a spare. Only one process of the node
+    /// can succeed, and none can after an operator has removed the node.
     mutating func rejoin(
         _ id: NodeID, _ address: NodeAddress, _ nonce: UInt64, _ index: Revision
     ) -> ApplyOutcome {
@@ -96,7 +96,8 @@ extension ClusterState {
         nodes.first { $0.id != id && $0.address.clashes(with: address) }
     }
 
-    /// Whether a running join, or its enrollment, allows the new node to take this address over.
+    /// Whether the new node may take over the address of `holder`. A running join operation can
+    /// allow that, and so can the record of a node that joins by itself.
     package func mayTakeOver(_ address: NodeAddress, of holder: NodeID, as id: NodeID) -> Bool {
         if formation.newcomers[id]?.predecessors.contains(holder) == true { return true }
         return jobs.contains { job in
@@ -111,8 +112,8 @@ extension ClusterState {
     /// owner here. The node stays in its old cluster.
     mutating func withdraw(_ id: NodeID, _ nonce: UInt64, _ index: Revision) -> ApplyOutcome {
         guard let node = nodes[id], arrivals[id]?.nonce == nonce else { return .unchanged }
-        // The node may be arriving now and may have a lease. So its slots go into quarantine like
-        // any others.
+        // The node may be completing its join right now, and may hold a lease. So its slots are
+        // quarantined: no other shard gets them until the node has stopped serving.
         _ = unassign(slots.slots(of: node.shard), from: node.shard, index)
         bury(node, index)
         return .changed
@@ -174,7 +175,7 @@ extension ClusterState {
 }
 
 extension NodeAddress {
-    /// The unknown address of a member whose old address another node has taken over.
+    /// The empty address, given to a member after another node has taken over its address.
     public static let none = NodeAddress(host: "", respPort: 0, httpPort: 0, busPort: 0)
 
     /// Whether two nodes cannot use these addresses at the same time.

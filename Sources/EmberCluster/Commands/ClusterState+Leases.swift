@@ -23,8 +23,8 @@ extension ClusterSettings {
     /// The longest lease that any primary may still hold. Nil before the first entry of the log.
     package var longestLease: Duration? { formerLease?.length ?? effectiveLease }
 
-    /// Other timeouts between nodes grow by this much while the lease is raised. It is about as
-    /// long as the stalls that have raised the lease, and zero otherwise.
+    /// The time that is added to other timeouts between nodes while the lease is lengthened because
+    /// machines freeze. It is about as long as those freezes, and zero while the lease is normal.
     package var stallAllowance: Duration { (raisedLease ?? .zero) / 3 }
 
     /// Updates the lease fields after a change of the settings: brings ``raisedLease`` within its

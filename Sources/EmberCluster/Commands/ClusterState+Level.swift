@@ -9,7 +9,8 @@ extension ClusterState {
                     "a node joined while the versions of the nodes were being checked; try again"))
         }
         featureLevel = level
-        // Nodes outside the Raft group fetch entries when the revision moves.
+        // Advance the revision, because nodes outside the Raft group only fetch the state when it
+        // changes.
         revision = index
         return .changed
     }

@@ -57,8 +57,8 @@ extension ClusterState {
         }
     }
 
-    /// Records the process that acts for a node. Two processes may request this at the same time.
-    /// `former` ensures that only one of them succeeds.
+    /// Records which process runs the node now. The change is made only if `former` is still the
+    /// process on record, so that only one of two competing processes succeeds.
     mutating func admit(
         _ process: NodeProcess, after former: Boot, _ index: Revision
     ) -> ApplyOutcome {
@@ -93,7 +93,8 @@ extension ClusterState {
         return shard.primary == node.id && shard.choosesPrimary
     }
 
-    /// Changes the record of a node. The revisions move only if something is different then.
+    /// Changes the record of a node. The revisions advance only if the record really differs
+    /// afterwards.
     mutating func change(
         _ id: NodeID, _ index: Revision, _ body: (inout ClusterNode) -> Void
     ) -> ApplyOutcome {

@@ -21,8 +21,8 @@ extension ClusterState {
         plan.moves.allSatisfy { remaining(of: $0).isEmpty }
     }
 
-    /// The slots of a move that neither of its shards has. While the job runs, no other one moves
-    /// them, so somebody has taken them away without their keys.
+    /// The slots of a move that now belong to neither its source nor its target. No other migration
+    /// can have moved them while this one runs, so somebody has reassigned them without their keys.
     package func diverted(of move: SlotMove) -> SlotSet {
         move.slots.subtracting(slots.slots(of: move.source)).subtracting(
             slots.slots(of: move.target))
@@ -112,8 +112,9 @@ extension ClusterState {
         return .changed
     }
 
-    /// Ends the pauses whose job has ended or has to wait, whose slots have left the source, or one
-    /// of whose shards has another primary. Called after each entry.
+    /// Abandons each cutover that can no longer complete, so that its slots are served again: its
+    /// job has ended or must wait, its slots have left the source, or one of its shards has a new
+    /// primary. Called after each log entry.
     mutating func endPauses(at index: Revision) {
         guard !pausedSlots.isEmpty else { return }
         let ended = pausedSlots.filter { !isCurrent($0) }
@@ -131,9 +132,9 @@ extension ClusterState {
             !move.slots.isEmpty, remaining(of: move) == move.slots,
             !openSlots.contains(where: { move.slots.contains($0.slot) })
         else { return false }
-        // A target primary that a quorum recovery named as lost may still accept keys, in the role
-        // that the former log gave it. But it neither serves those keys nor holds their clients
-        // until its shard has chosen it again, so the slots must not move to it yet.
+        // The target's primary was declared lost when the quorum was recovered. It may still be
+        // running and accept the copied keys, but it serves nothing until a failover chooses it
+        // again. So the slots must not move to it yet.
         if shards[move.target].flatMap({ processes[$0.primary] })?.boot == .replaced {
             return false
         }

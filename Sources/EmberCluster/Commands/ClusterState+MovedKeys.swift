@@ -1,9 +1,9 @@
 extension ClusterState {
-    /// Whether the jobs on record show that another shard has the keys which `shard` holds of a
-    /// slot that it does not serve: they have moved away, or are a copy for a move that did not
-    /// happen.
+    /// Whether another shard is known to have the keys that `shard` still stores for a slot that it
+    /// does not serve. That is so if a recorded migration has moved them away, or if they are only
+    /// a copy from a migration that did not finish.
     ///
-    /// - Parameter generation: The generation of the keys that `shard` holds.
+    /// - Parameter generation: The log index at which `shard` got the slot or its keys.
     package func isHeldElsewhere(
         _ slot: HashSlot, keysOf generation: Revision, in shard: ShardID
     ) -> Bool {
@@ -11,19 +11,22 @@ extension ClusterState {
         var movedAt = max(generation, generations[slot])
         // A job that has ended before the keys came is about other keys.
         for job in jobs where !job.status.isEnded || job.revision > generation {
-            // The lost nodes may have finished the move for which these keys came. Then its source
-            // has dropped them, although this log has no such entry.
+            // Nodes that were lost with the quorum may have committed the migration that brought
+            // these keys. The source would then have deleted its copy, although this log does not
+            // show it.
             if case .quorumRecovery = job.kind, generation > generations[slot] { return false }
             guard case .migration(let plan) = job.kind else { continue }
             for move in plan.moves where move.slots.contains(slot) {
-                // The keys of this open slot were given up as lost. A migration that was meant to
-                // finish the slot may still be recorded as succeeded, so it proves nothing.
+                // The keys were given up as lost during a key-by-key migration. A migration that
+                // was meant to finish the slot may still be recorded as succeeded, so it proves
+                // nothing.
                 if case .failed(let error) = job.status, error == .loss(of: slot, at: shard) {
                     return false
                 }
                 if move.source == shard, hasMoved(slot, to: move.target, by: job) {
                     isHeld = true
-                    // A later move has overwritten the revision of this one, so assume the worst.
+                    // The slot has moved again since, so the time of this move is unknown. Assume
+                    // the earliest possible one.
                     if !isLatestMove(slot, to: move.target, by: job) { movedAt = generation }
                 }
                 if move.target == shard, generation > generations[slot] { isHeld = true }
@@ -41,7 +44,8 @@ extension ClusterState {
             guard failover.id > index, failover.shard == shard else { return false }
             switch failover.account.candidates.first?.verdict {
             case .otherHistory?: return true
-            // The leader does not compare the history of incomplete data.
+            // For a member with incomplete data, the leader has not checked which primary the data
+            // came from. So an unsafe promotion of it counts as a change.
             case .incomplete?: return failover.account.mode == .unsafe
             default: return false
             }

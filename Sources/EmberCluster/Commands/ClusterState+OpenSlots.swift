@@ -2,7 +2,7 @@
 // opens both ends of a slot, and one closes them. The keys themselves move outside the log.
 
 extension ClusterState {
-    /// The slot that this job keeps open; nil for all other jobs.
+    /// The key-by-key migration that this job represents; nil for all other jobs.
     public func openSlot(of job: JobID) -> OpenSlot? { openSlots.first { $0.job == job } }
 
     /// Opens a slot for a key-by-key migration. The job must be a migration of that one slot.
@@ -42,7 +42,8 @@ extension ClusterState {
         return outcome
     }
 
-    /// Cancels the job of an open slot. The job runs on until the keys are back.
+    /// Cancels a key-by-key migration. Its job keeps running until the moved keys are back at the
+    /// source.
     mutating func beginReturn(of open: OpenSlot, _ index: Revision) -> ApplyOutcome {
         guard !open.isReturning else { return .unchanged }
         openSlots.update(open.slot) { $0.isReturning = true }
@@ -54,7 +55,7 @@ extension ClusterState {
         return .changed
     }
 
-    /// Closes an open slot and ends its job.
+    /// Ends a key-by-key migration and its job.
     ///
     /// ``Shard/revision`` does not change when the slot has moved. That is safe, because a source
     /// that has not learned of the move has no keys left, and redirects its clients to the target.
@@ -99,16 +100,17 @@ extension ClusterState {
         }
     }
 
-    /// Why a migration cannot make this move: one of the slots is open towards another target. A
-    /// move to the same target is allowed, and finishes the open slot. A slot whose keys are
-    /// returning is no conflict either, because the migration can wait for it.
+    /// Returns an error if a slot of the move is being migrated key by key to another target. A
+    /// move to the same target is allowed, and finishes that migration. A cancelled migration whose
+    /// keys are returning is no conflict either, because the move can wait for it.
     func conflictWithOpenSlots(of move: SlotMove) -> ClusterError? {
         openSlots.first {
             move.slots.contains($0.slot) && !$0.isReturning && $0.target != move.target
         }?.conflict
     }
 
-    /// Why the shard cannot leave the cluster, or become part of another one.
+    /// Returns a blocker if the shard takes part in a key-by-key migration. It can then neither
+    /// leave the cluster nor become part of another shard.
     func blockerOfOpenSlots(in shard: ShardID) -> Blocker? {
         openSlots.first { $0.target == shard }.map { open in
             Blocker(
@@ -122,7 +124,7 @@ extension ClusterState {
 }
 
 extension OpenSlot {
-    /// The refusal of a change that needs the slot closed.
+    /// The error for a change that must wait until this key-by-key migration has ended.
     package var conflict: ClusterError {
         isReturning
             ? .notReady(

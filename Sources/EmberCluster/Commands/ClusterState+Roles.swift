@@ -133,8 +133,7 @@ extension ClusterState {
 
     // MARK: Primaries
 
-    /// Makes the successor the primary of the shard. The successor begins a new history. The former
-    /// primary becomes a replica.
+    /// Makes the successor the primary of the shard. The former primary becomes a replica.
     mutating func failOver(_ failover: Failover, _ index: Revision) -> ApplyOutcome {
         guard let shard = shards[failover.shard] else {
             return .refused(.unknownShard(failover.shard))
@@ -142,9 +141,9 @@ extension ClusterState {
         if let refusal = refusal(of: failover, in: shard) { return .refused(refusal) }
         let successor = failover.successor
         let former = shard.primary
-        // A requested handover, as before a planned stop, is not a failure of the primary. The
-        // exception is the handover of a primary whose disk is full, which happens before the
-        // leader gets that node's health report.
+        // A requested handover, as before a planned stop, is not a failure of the primary. But a
+        // primary that hands over because its disk is full has failed. Record that here, because
+        // its health report reaches the leader only later.
         let creator = failover.account.job.flatMap { jobs[$0]?.createdBy }
         let hasFailed =
             failover.account.cause != .requested || creator == Job.creator(forFullDiskOf: former)
@@ -163,7 +162,8 @@ extension ClusterState {
             shard.beginEpoch(at: index)
         }
         processes[successor.id] = successor
-        // Only members that were in sync certainly have all changes that key jobs have reported.
+        // If the new in-sync set has a member that was not in sync before, writes that running jobs
+        // have reported as done may be lost. Notify those jobs.
         if !failover.inSync.allSatisfy(shard.inSync.contains) { noteLostWrites(of: shard.id) }
         for id in Set([former, successor.id]) { nodes.update(id) { $0.revision = index } }
         failovers[index] = FailoverRecord(
@@ -240,7 +240,7 @@ extension Shard {
         replicas.removeAll { $0 == node }
     }
 
-    /// Starts a new epoch after a change of the primary or the members.
+    /// Increments the shard's epoch after a change of its primary or its members.
     mutating func beginEpoch(at index: Revision) {
         epoch = epoch.next
         revision = index

@@ -72,7 +72,7 @@ extension ClusterCommand {
 }
 
 extension ApplyOutcome {
-    /// Its name in logs; a refusal with its reason.
+    /// The outcome's name for log messages. For a refusal, it includes the reason.
     public var name: String {
         switch self {
         case .changed: "changed"

@@ -37,7 +37,7 @@ public struct Precondition: Hashable, Sendable {
     /// The condition holds if any of these revisions is current.
     public let revisions: [Revision]
 
-    /// Maximum number of entity tags in one request.
+    /// The maximum number of ``revisions`` that one request may list in its `If-Match` header.
     public static let revisionLimit = 64
 
     /// Creates a condition for ``ClusterCommand/expecting(_:)``. Without revisions it never holds.

@@ -1,10 +1,11 @@
-/// Identifies a process that proposes changes to the log: one boot of a member.
+/// Identifies a process that proposes changes to the Raft log. A node gets a new identity each time
+/// it starts.
 ///
 /// Neither field is ever reused: a member's Raft identity is a log index, and a process draws its
-/// number at random. The boot epoch cannot serve as that number, because a node that starts from a
-/// copy of an old disk may repeat an epoch.
+/// number at random. The node's count of starts would not be unique, because a node that starts
+/// from a copy of an old disk repeats a count.
 public struct ProposalClient: Hashable, Comparable, Sendable {
-    /// ``ClusterNode/raftID``.
+    /// The Raft identity of the proposing node; see ``ClusterNode/raftID``.
     public let member: UInt64
     /// A number that the process draws at random when it starts.
     public let process: UInt64
@@ -26,8 +27,8 @@ public struct ProposalStamp: Hashable, Sendable {
     /// The process that proposes the change, which need not be the leader.
     public let client: ProposalClient
 
-    /// Names the change among those of its client, which may have several under way and see them
-    /// committed in any order.
+    /// The number of the change among those of the same process. Several changes may be under way,
+    /// and may be committed in any order.
     public let sequence: UInt64
 
     /// All changes of this client with a lower sequence number have been answered. Their outcomes
@@ -56,12 +57,12 @@ public struct ProposalStamp: Hashable, Sendable {
 }
 
 extension ClusterCommand {
-    /// The change itself, without the stamp that it may carry.
+    /// The command without its ``once(_:_:)`` wrapper, if it has one.
     public var change: ClusterCommand {
         if case .once(_, let change) = self { change } else { self }
     }
 
-    /// The change without its stamp, origin and condition: what it does if it does anything.
+    /// The innermost command, without the `once`, `requested` and `guarded` wrappers.
     public var action: ClusterCommand {
         switch self {
         case .once(_, let change), .guarded(_, let change), .requested(_, let change): change.action
@@ -69,7 +70,7 @@ extension ClusterCommand {
         }
     }
 
-    /// The same change with this ``ProposalStamp/time``.
+    /// Returns a copy whose ``ProposalStamp/time`` is set to `time`.
     package func dated(_ time: Int64?) -> ClusterCommand {
         guard case .once(var stamp, let change) = self else { return self }
         stamp.time = time

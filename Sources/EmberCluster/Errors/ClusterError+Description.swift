@@ -16,7 +16,7 @@ extension ClusterError: CustomStringConvertible {
             again shortly
             """
         case .blocked(let blockers): blockers.map(\.message).joined(separator: "; ")
-        // Only `If-Match: *` fails with equal revisions.
+        // Both revisions are 0 only when `If-Match: *` was sent for an object that does not exist.
         case .preconditionFailed(expected: 0, actual: 0):
             "the resource does not exist; to create it, omit the header If-Match: *"
         case .preconditionFailed(let expected, let actual):

@@ -19,15 +19,16 @@ public enum ClusterError: Error, Hashable, Sendable {
     case slotQuarantined(HashSlot, shard: ShardID)
     /// Safety checks refuse the change. Each blocker says why, and how to lift it.
     case blocked([Blocker])
-    /// The shards or the revision have moved on since the caller read them.
+    /// The object has changed since the caller read it: its revision is `actual`, not `expected`.
     case preconditionFailed(expected: Revision, actual: Revision)
-    /// The shard's primary is this node, and the caller has expected another one.
+    /// The shard's primary is not the one that the caller expected. The value is the actual
+    /// primary.
     case otherPrimary(NodeID)
     /// The idempotency key was already used for a different request.
     case idempotencyKeyReused(String)
     /// This running job needs the same slots, shard or nodes. Wait for it, or cancel it.
     case conflictingJob(JobID)
-    /// The operation has already formed this cluster, from another manifest.
+    /// The cluster was already formed by this operation, with a different list of nodes or options.
     case alreadyFormed(JobID)
     /// The operation has ended, so it cannot be cancelled.
     case jobEnded(JobID)
@@ -45,7 +46,7 @@ public enum ClusterError: Error, Hashable, Sendable {
     case noLeader
     /// The change was proposed, but its outcome was not known in time. It may have been applied.
     case outcomeUnknown
-    /// More changes are under way than the log takes.
+    /// Too many changes are waiting to be committed.
     case overloaded
     /// The node is starting or stopping.
     case notReady(String)
@@ -112,13 +113,14 @@ public struct Blocker: Hashable, Sendable {
         case noCandidate = "no_candidate"
         /// Keys do not fit into the memory that a node may use.
         case noMemory = "no_memory"
-        /// The bus of the node has no secret, which users need.
+        /// The node has no cluster secret, which is required before users can be defined.
         case noClusterSecret = "no_cluster_secret"
-        /// The cluster has as many users or tokens as it takes, or too few databases.
+        /// The cluster has reached its limit of users or tokens, or has too few databases.
         case limitReached = "limit_reached"
         /// A token would have a higher role than its user.
         case roleTooHigh = "role_too_high"
-        /// The users of a backup would take the role `admin` from the client that restores them.
+        /// Restoring the backup's users would take the `admin` role from the client that asks for
+        /// the restore.
         case locksOut = "locks_out"
         /// Slots that take writes now would refuse them.
         case stopsWrites = "stops_writes"
@@ -154,7 +156,8 @@ public struct Blocker: Hashable, Sendable {
     public let subject: String
     /// For people: what is in the way, and often the request that removes it.
     public let message: String
-    /// Whether the client can lift it by naming its code. Such a blocker never enters the log.
+    /// Whether the client can override the blocker by naming its code. Such a blocker is never
+    /// stored in the log.
     public let isOverridable: Bool
 
     /// Creates an entry for ``ClusterError/blocked(_:)``.

@@ -14,13 +14,13 @@ public enum JoinRefusal: Hashable, Sendable {
     case addressTaken(by: NodeID, address: String)
     /// The other node is in a cluster of several nodes, and such a cluster joins no other.
     case apart(here: ClusterOutline, there: ClusterOutline)
-    /// The node was removed before it had arrived; only a new join brings it in.
+    /// The node was removed before it had finished joining. It must start a new join.
     case removed
     /// The joining node, or its operator, has cancelled the join.
     case withdrawn
     /// The other cluster has no leader, so it cannot admit a node now.
     case leaderless
-    /// The cluster has as many nodes as it takes.
+    /// The cluster has reached its maximum number of nodes.
     case full(limit: Int)
     /// The cluster has this feature level, and the binary of the joining node does not know it.
     case version(UInt8)

@@ -1,4 +1,4 @@
-/// Why a stream to an address could not be opened, or ended.
+/// Why a connection to another node could not be opened, or has ended.
 public enum ReachFailure: UInt8, Error, Hashable, Sendable, CaseIterable {
     /// The connection was refused: nothing listens there.
     case refused = 0

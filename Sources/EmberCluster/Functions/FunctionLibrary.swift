@@ -56,7 +56,7 @@ public struct FunctionLibrary: Identifiable, Hashable, Sendable {
             && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
     }
 
-    /// Why the log does not take this library; nil if it does.
+    /// The validation error if the library cannot be stored; nil if it is valid.
     package var refusal: ClusterError? {
         guard code.count <= Self.codeByteLimit else { return .libraryTooLarge }
         guard ([name] + functions.map(\.name)).allSatisfy(Self.isWellFormed) else {

@@ -1,4 +1,5 @@
-/// An entry of the log about function libraries. It does not move the revision of the topology.
+/// A change to the function libraries, as an entry of the Raft log. It leaves
+/// ``ClusterState/revision`` unchanged.
 ///
 /// Clients send the same change to every primary, so repeating a change is not an error.
 public enum FunctionChange: Hashable, Sendable {
@@ -60,8 +61,8 @@ public struct FunctionTable: Hashable, Sendable {
     /// The number of functions in all libraries.
     public var functionCount: Int { libraries.reduce(0) { $0 + $1.functions.count } }
 
-    /// The table after the change, which is the entry at `index`. Its ``revision`` stays if the
-    /// change has nothing to do.
+    /// Returns the table after applying the change, which is the log entry at `index`. The table's
+    /// ``revision`` stays the same if nothing changes.
     package func applying(
         _ change: FunctionChange, at index: Revision
     ) throws(ClusterError) -> FunctionTable {

@@ -7,7 +7,8 @@
 public struct ArchiveRequest: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
         case backup(BackupRequest)
-        /// Reads every byte of a backup, or replays a moment.
+        /// Checks that a backup is readable, or that a point in time can be replayed from the
+        /// archive.
         case verify(ArchiveReading)
         case restore(RestoreRequest)
     }
@@ -29,8 +30,8 @@ public struct ArchiveRequest: Hashable, Sendable {
         if case .backup(let request) = action { request } else { nil }
     }
 
-    /// The backup of which a verification reads every byte. The replay of a moment does not count,
-    /// because it skips the slots that have moved or have begun empty since the backup.
+    /// The backup that this job reads completely; nil if there is none. Verifying a point in time
+    /// does not count, because it skips slots that have moved or were emptied since the backup.
     package var verifiedBackup: JobID? {
         guard case .verify(let reading) = action, reading.cuts.isEmpty else { return nil }
         return reading.backup
@@ -67,7 +68,8 @@ package struct ArchiveReading: Hashable, Sendable {
     /// The cluster that wrote the archive.
     package let cluster: ClusterID
     package let backup: JobID
-    /// The streams are replayed over the backup up to these marks. Empty for the backup alone.
+    /// For each shard, the point up to which archived writes are replayed on top of the backup.
+    /// Empty if only the backup is read.
     package let cuts: [StreamCut]
     /// The moment to read, in Unix milliseconds. Without ``cuts``, it is the start of the backup.
     package let time: Int64
@@ -84,7 +86,8 @@ package struct ArchiveReading: Hashable, Sendable {
 package struct RestoreRequest: Hashable, Sendable {
     /// The rule for a key that the cluster has already. The raw values are in the log.
     package enum Conflict: UInt8, Hashable, Sendable, CaseIterable {
-        /// The cluster was empty at the start. Keys that clients write meanwhile are kept.
+        /// The restore requires an empty cluster at its start. Keys that clients write during the
+        /// restore are kept.
         case refuse
         case keep
         case replace
@@ -93,7 +96,8 @@ package struct RestoreRequest: Hashable, Sendable {
     package let reading: ArchiveReading
     /// A glob, as in `SCAN MATCH`; nil for all keys.
     package var pattern: [UInt8]?
-    /// The one database that is read or written. Nil for all, and between two sharded clusters.
+    /// The only numbered database to restore. Nil to restore all, or if neither cluster has
+    /// numbered databases.
     package var database: Database?
     /// Only the keys of these slots are read and written.
     package var slots = SlotSet.all
@@ -103,7 +107,8 @@ package struct RestoreRequest: Hashable, Sendable {
     /// Whether the backup lacks the slots that had no owner when it was made.
     package var isOfPartialBackup = false
     package var onConflict = Conflict.refuse
-    /// Whether an empty cache takes the keys although it is known that they do not all fit.
+    /// Whether to restore into an empty cluster that evicts keys, even though the keys are known
+    /// not to fit into its memory.
     package var allowsEviction = false
     /// Whether clients are refused until the restore has succeeded (see
     /// "An operation can close slots to clients" in DataPath/DESIGN.md).
@@ -127,31 +132,34 @@ package struct RestoreRequest: Hashable, Sendable {
 
 /// One object of a backup. It has the keys of some slots, as one primary has read them.
 package struct BackupPart: Hashable, Sendable {
-    /// Which side of an open slot a part holds. The raw values are in the log and in objects.
+    /// During a key-by-key migration, a slot's keys are split between source and target. This says
+    /// which side a part holds. The raw values are stored in the log and in the archive.
     package enum Half: UInt8, Hashable, Sendable, CaseIterable {
-        /// The slots were not open.
+        /// The slots were not being migrated key by key, so the part has all their keys.
         case whole
-        /// The keys at the source of an open slot. If a key is in both halves, this copy wins.
+        /// The keys still at the migration's source. If the target's part has the same key, this
+        /// copy wins.
         case source
         case target
     }
 
     /// A random number that names the object within its backup.
     package let id: UInt64
-    /// The history of the primary that read the keys. If a client has fetched the backup, only the
-    /// shard is known.
+    /// Identifies the primary that read the keys. In a backup that a client has downloaded, only
+    /// the shard is known.
     package let history: History
     /// The slots for which this part is valid. The object may also contain other slots.
     package var slots = SlotSet()
     package var half = Half.whole
-    /// In `databases`, the keys of each slot follow a `SELECTDB`.
+    /// Whether the cluster had hash slots or numbered databases. With databases, the file has a
+    /// `SELECTDB` before the keys of each slot.
     package var keyspace = KeyspaceKind.slots
-    /// The topology revision at which the part was read. For one half of an open slot, it is the
-    /// revision of that open slot.
+    /// The topology revision at which the keys were read. For a slot in a key-by-key migration, it
+    /// is the revision of that migration.
     package var revision: Revision = 0
     /// The highest stream offset at which any of the slots was read.
     package var offset: UInt64 = 0
-    /// The number of keys. A key that is in both halves of an open slot counts twice.
+    /// The number of keys. A key that both sides of a key-by-key migration have saved counts twice.
     package var keyCount = 0
     /// The size of the object.
     package var byteCount = 0
@@ -194,18 +202,18 @@ package struct ArchiveCounts: Hashable, Sendable {
     }
 }
 
-/// The present state of a job of the archive, beside its request.
+/// The progress of a backup, a verification or a restore.
 package struct ArchiveJobRecord: Identifiable, Hashable, Sendable {
     package let id: JobID
-    /// The number of the last manifest when the job started. The folder of a backup is named after
-    /// it.
+    /// The number of the archive's latest manifest file when the job started. The folder of a
+    /// backup is named after it.
     package var manifest: UInt64 = 0
     /// The slots that no primary has finished in the current phase.
     package var pending = SlotSet.all
     /// Whether a restore has verified all its objects, and writes keys.
     package var isWriting = false
-    /// The parts that a running backup has saved. An open slot is only finished when its target
-    /// half has been saved after its source half.
+    /// The files that a running backup has saved. A slot in a key-by-key migration is only finished
+    /// when the target has saved its keys after the source has.
     package var parts: [BackupPart] = []
     package var counts = ArchiveCounts()
 
@@ -215,7 +223,8 @@ package struct ArchiveJobRecord: Identifiable, Hashable, Sendable {
 
     package init(of id: JobID) { self.id = id }
 
-    /// Whether the source has saved its half of the slot, as it is open at this revision.
+    /// Whether the source of the key-by-key migration with this revision has saved its keys of the
+    /// slot.
     package func hasSourceHalf(of slot: HashSlot, revision: Revision) -> Bool {
         parts.contains { $0.half == .source && $0.revision == revision && $0.slots.contains(slot) }
     }
@@ -249,11 +258,12 @@ package struct ArchiveJob: Sendable {
 /// Progress of a job of the archive.
 public struct ArchiveJobStep: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
-        /// The location has this part, and the replicas in sync have the stream up to its offset.
+        /// The part is stored in the archive, and the in-sync replicas have all writes that it
+        /// contains.
         case saved(BackupPart)
         /// All objects that these slots need are intact.
         case verified(SlotSet, ArchiveCounts)
-        /// The leader lets a verified restore write.
+        /// The restore has verified all its objects, and the leader lets it start writing keys.
         case beginWriting
         /// The disk and the replicas in sync of this primary have the keys of these slots.
         case written(SlotSet, ArchiveCounts, by: History)
@@ -271,7 +281,8 @@ extension ArchiveRequest: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .admin }
 
-    /// The pattern comes last, because the audit cuts long texts.
+    /// The request's fields for the audit. The pattern comes last, because the audit cuts long
+    /// texts.
     package var auditFields: AuditFields {
         let name = backup != nil ? "backup" : restore != nil ? "restore" : "verify"
         let lost = restore?.isClusterRecovery == true ? reading?.cluster : nil
@@ -337,9 +348,9 @@ extension ArchiveRequest: JobRequest {
         }
     }
 
-    /// Opens the slots of a successful restore, because the in-sync replicas have its keys now.
-    /// Also drops the ``ArchiveJobRecord/parts`` of ended jobs, because the location lists those of
-    /// a successful backup.
+    /// Lets clients use the slots of a successful restore again, because the in-sync replicas have
+    /// its keys now. Also drops the ``ArchiveJobRecord/parts`` of ended jobs, because the archive
+    /// itself lists the parts of a successful backup.
     package func didEnd(_ id: JobID, in state: inout ClusterState) {
         if state.jobs[id]?.status == .succeeded { state.reopenSlots(of: id) }
         let jobs = state.jobs

@@ -6,12 +6,12 @@ public struct BootstrapManifest: Hashable, Sendable {
     /// How many replicas each primary gets. ``placement(zones:hosts:)`` chooses them.
     public let replicasPerShard: Int
 
-    /// Whether a cluster that has never had a spec gets one with its slots: the defaults, and
-    /// ``replicasPerShard``.
+    /// Whether forming the cluster also sets a default spec with ``replicasPerShard``. It has no
+    /// effect if the cluster has ever had a spec.
     public let writesSpec: Bool
 
-    /// With ``KeyspaceKind/databases`` there is one shard, and the nodes beyond its members are
-    /// spares.
+    /// Whether the cluster has hash slots or numbered databases. With databases there is only one
+    /// shard, and the remaining nodes become spares.
     public let keyspace: KeyspaceKind
 
     /// The maximum number of nodes in a manifest. More are better added one by one. 1,000 is the
@@ -118,7 +118,8 @@ extension BootstrapManifest {
         let sites = zip(zones, hosts).map { table.site(zone: $0, host: $1) }
         guard keyspace == .slots else { return [onlyShard(among: sites)] }
         var shards = stripes(of: sites, nameCount: table.nameCount)
-        // The planner would do the same with handovers, so a new cluster needs none.
+        // Spread the primaries evenly over zones and hosts now. Otherwise the autopilot would start
+        // handovers as soon as the cluster is formed.
         for _ in 0..<shardCount {
             let hasChanged = PrimarySpread.Scope.allCases.contains { scope in
                 Self.spread(&shards, over: scope, sites, nameCount: table.nameCount)
@@ -163,6 +164,8 @@ extension BootstrapManifest {
         }
     }
 
+    /// Swaps primaries with their replicas to spread the primaries evenly over zones or hosts.
+    ///
     /// - Returns: Whether a shard has got another primary.
     private static func spread(
         _ shards: inout [[Int]], over scope: PrimarySpread.Scope, _ sites: [Site], nameCount: Int
@@ -203,7 +206,8 @@ extension JoinTarget: JobRequest {
         replicaOf.flatMap { state.shards[$0] == nil ? .unknownShard($0) : nil }
     }
 
-    /// Joins do not disturb each other, but the same join twice at a time is one join.
+    /// Joins of different nodes may run together. A second request for a running join counts as a
+    /// repeat of it.
     package func isExcluded(by other: Job) -> Bool {
         other.status == .running && other.kind == .join(self)
     }
@@ -211,7 +215,7 @@ extension JoinTarget: JobRequest {
 
 extension ClusterState {
     /// Why a join must not make this member a replica of the shard. A join never takes a replica
-    /// away from another shard, because the risk to that shard would not be reviewed.
+    /// away from another shard, because it does not check whether that shard can spare the replica.
     package func refusal(ofAttaching node: NodeID, to shard: ShardID) -> ClusterError? {
         guard nodes[node]?.shard != shard, role(of: node) == .replica else { return nil }
         return .unsupported(

@@ -12,7 +12,8 @@ extension ClusterState {
         let request = job.kind.request
         if let refusal = request.refusal(in: self) { return .refused(refusal) }
         if let conflict = conflict(ofHandover: job) { return .refused(conflict) }
-        // Skip the jobs of open slots, because `refusal(in:)` above has already checked them.
+        // Skip key-by-key migrations, because `refusal(in:)` above has already checked for
+        // conflicts with them.
         let conflicting = jobs.first { request.isExcluded(by: $0) && openSlot(of: $0.id) == nil }
         if let other = conflicting {
             if other.kind == job.kind { return .job(other.id) }
@@ -88,7 +89,8 @@ extension ClusterState {
     }
 }
 
-/// The jobs of one kind that the same role may start.
+/// A group of ended jobs that have the same kind and need the same role. The largest group is
+/// trimmed first.
 private struct JobCategory: Hashable {
     let kind: ObjectIdentifier
     let role: AccessRole

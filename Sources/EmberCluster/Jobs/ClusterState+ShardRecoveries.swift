@@ -39,7 +39,7 @@ extension ClusterState {
         return held.subtracting(slotsAwaitingKeys).union(unrecoveredSlots(of: shard))
     }
 
-    /// The slots that the last recovery of the shard has not opened.
+    /// The slots that are still closed to clients after the shard's last recovery.
     package func unrecoveredSlots(of shard: ShardID) -> SlotSet {
         guard let last = lastRecovery(of: shard), let part = last.recoveryRequest?.part(of: shard)
         else { return SlotSet() }
@@ -51,12 +51,13 @@ extension ClusterState {
         jobs.filter { $0.recoveryRequest?.part(of: shard) != nil }.max { $0.revision < $1.revision }
     }
 
-    /// The slots that are closed to all commands, so that their keys may be incomplete.
+    /// The slots that are closed to reads as well as writes, because their keys may be incomplete.
     package var slotsAwaitingKeys: SlotSet {
         closures.filter { $0.mode == .all }.reduce(SlotSet()) { $0.union($1.slots) }
     }
 
-    /// The slots of a recovery that are still closed, by itself or by a restore.
+    /// The slots of a shard recovery that are still closed to clients, by the recovery itself or by
+    /// a restore.
     package func closedSlots(of recovery: JobID) -> SlotSet {
         guard let job = jobs[recovery], job.status != .succeeded, let request = job.recoveryRequest
         else { return SlotSet() }
@@ -117,7 +118,8 @@ extension ClusterState {
     }
 
     private func nextAction(restoring closed: SlotSet, for job: Job) -> ShardRecoveryAction {
-        // After the loss of a quorum, the archive is off until the new leader has claimed it.
+        // Wait until the archive is on and no other restore runs. After a quorum recovery, the
+        // archive is off until the new leader takes it over.
         guard archive.isOn, archiveJobs.allSatisfy({ $0.request.restore == nil }) else {
             return .wait
         }
@@ -137,7 +139,8 @@ extension ClusterState {
         changes.first { $0.refusal(in: self) == nil }.map { .changeMember($0) }
     }
 
-    /// Ends all moves from and to a lost shard. The other end of an open slot keeps its keys.
+    /// Ends all migrations from and to a lost shard. In a key-by-key migration, the surviving shard
+    /// keeps the keys that it has.
     mutating func endMigrations(of shard: ShardID, for recovery: Job) {
         for open in openSlots where open.source == shard || open.target == shard {
             let outcome: SlotClosing.Outcome = open.source == shard ? .sourceLost : .targetLost

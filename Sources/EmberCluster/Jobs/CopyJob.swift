@@ -34,7 +34,7 @@ public enum ChangeFeedKind: UInt8, Hashable, Sendable, CaseIterable {
 
 /// What the source of an import allows.
 public struct SourceAbilities: Hashable, Sendable {
-    /// The best feed that all its primaries allow.
+    /// The best way to follow changes that all primaries of the source allow.
     public let feed: ChangeFeedKind
     /// Whether all its primaries allow `CLIENT PAUSE`.
     public let allowsPause: Bool
@@ -45,8 +45,9 @@ public struct SourceAbilities: Hashable, Sendable {
         self.allowsPause = allowsPause
     }
 
-    /// Whether the operator must stop the writers before a cutover. Without a feed, nothing would
-    /// show a write that slips through a gap in the pause.
+    /// Whether the operator must stop the source's writers before a cutover. That is so if the
+    /// source cannot be paused, or if it reports no changes, because a write that slipped past the
+    /// pause would then go unnoticed.
     public var needsStoppedWriters: Bool { !allowsPause || feed == .none }
 }
 
@@ -78,12 +79,13 @@ public struct ValueComparison: Hashable, Sendable {
     }
 }
 
-/// What the log knows about an import or an export, beside its phase.
+/// The progress and the cutover state of an import or an export.
 package struct CopyRecord: Identifiable, Hashable, Sendable {
     package let id: JobID
     /// The keys that were written so far, each as often as it has changed.
     package var keyCount = 0
-    /// Whether the cluster may have keys of this import, or of the one whose slots it took over.
+    /// Whether this import, or a failed one that it continues, may already have written keys to the
+    /// cluster.
     package var mayHaveKeys = false
     /// Whether a cutover may have paused the source for ``ImportRequest/finalPause``.
     package var mayHavePaused = false
@@ -102,7 +104,7 @@ package struct CopyRecord: Identifiable, Hashable, Sendable {
 package protocol CopyRequest: JobRequest {
     /// The node that runs the job.
     var node: NodeID { get }
-    /// The process of the node. The job fails when it stops.
+    /// Identifies the process of ``node`` that runs the job. The job fails if that process stops.
     var boot: Boot { get }
 
     /// Called when the job has entered the phase.
@@ -140,8 +142,8 @@ public enum CopyUpdate: Hashable, Sendable {
     case count(Int)
     /// Records what the source of an import allows.
     case describeSource(SourceAbilities)
-    /// The job enters the phase, if that can follow the present one. The blocker replaces all
-    /// others.
+    /// Moves the job to this phase, if it may follow the current one. `blocker` replaces the job's
+    /// blockers.
     case advance(to: CopyPhase, blocker: JobBlocker? = nil)
     /// An operator asks for the cutover.
     case cutOver(CutoverOptions)

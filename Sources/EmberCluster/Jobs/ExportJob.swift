@@ -8,7 +8,7 @@ public struct ExportRequest: Hashable, Sendable {
     public let port: UInt16
     /// The node that runs the job.
     public let node: NodeID
-    /// The process of the node. The job fails when it stops.
+    /// Identifies the process of ``node`` that runs the job. The job fails if that process stops.
     public let boot: Boot
     /// Whether the target may have keys. The export replaces or deletes them.
     public let overwrites: Bool
@@ -40,7 +40,8 @@ extension Job {
 }
 
 extension ClusterState {
-    /// Whether an export runs. Primaries then keep a backlog for it, also without replicas.
+    /// Whether an export runs. Primaries then keep a replication backlog for it, even if they have
+    /// no replicas.
     package var isExporting: Bool {
         jobs.contains { $0.status == .running && $0.exportRequest != nil }
     }

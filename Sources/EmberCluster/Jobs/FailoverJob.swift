@@ -18,7 +18,7 @@ public struct FailoverRequest: Hashable, Sendable {
         self.mode = mode
     }
 
-    /// Why the request is not meant for the shard's present primary; nil when it is.
+    /// Returns an error if the shard's primary is not ``expectedPrimary``; otherwise nil.
     package func mismatch(with shard: Shard) -> ClusterError? {
         expectedPrimary ?? shard.primary == shard.primary ? nil : .otherPrimary(shard.primary)
     }
@@ -28,7 +28,7 @@ extension FailoverRequest: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
 
-    /// Why nobody can try to give the shard another primary.
+    /// Returns an error if the failover cannot even be attempted; otherwise nil.
     package func refusal(in state: ClusterState) -> ClusterError? {
         guard let shard = state.shards[self.shard] else { return .unknownShard(self.shard) }
         if let mismatch = mismatch(with: shard) { return mismatch }

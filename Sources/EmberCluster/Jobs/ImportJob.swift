@@ -10,7 +10,7 @@ public struct ImportRequest: Hashable, Sendable {
         case file(String)
         /// Files that a client sends to the node that runs the job.
         case upload(ImportUpload)
-        /// The server that sentinels name as the primary, at any time.
+        /// The server that these Redis Sentinels currently report as the primary.
         case sentinels(ImportSentinels)
 
         /// Whether the keys are those of running servers, whose changes are followed.
@@ -26,13 +26,13 @@ public struct ImportRequest: Hashable, Sendable {
     public let source: Source
     /// The node that runs the job.
     public let node: NodeID
-    /// The process of the node. The job fails when it stops.
+    /// Identifies the process of ``node`` that runs the job. The job fails if that process stops.
     public let boot: Boot
     /// Whether the cluster may have keys already. Otherwise it must be empty, and is closed to
     /// clients' writes until the job has succeeded.
     public let merges: Bool
-    /// Whether to leave out what this cluster does not store. Otherwise the job fails when it meets
-    /// something like that.
+    /// Whether to skip data that this cluster does not support. Otherwise such data makes the job
+    /// fail.
     public let isPartial: Bool
     /// Whether the source is reached with TLS.
     public let usesTLS: Bool
@@ -53,7 +53,8 @@ public struct ImportRequest: Hashable, Sendable {
     /// How long a cutover pauses writes on the source in the end. Clients need this time to switch
     /// to the cluster.
     package static let finalPause = Duration.seconds(600)
-    /// What an operator must do after a cutover that has begun ``finalPause``, and not succeeded.
+    /// Advice for the operator when a cutover fails after it has paused the source for
+    /// ``finalPause``.
     package static let unpauseAdvice = """
         the cutover has paused writes on the source for ten minutes; to resume them sooner, send \
         CLIENT UNPAUSE to each of its servers, unless another import from there has succeeded
@@ -199,7 +200,8 @@ extension ImportRequest: CopyRequest {
         return former.importRequest?.closesEmptyCluster == true
     }
 
-    /// Whether the job closes all slots to writes before it copies. Uploads have ``closesSlots``.
+    /// Whether the job closes all slots to writes before it copies. For an upload, ``closesSlots``
+    /// decides that instead.
     package var closesEmptyCluster: Bool { !merges && upload == nil }
 
     package var auditFields: AuditFields { [("close_slots", closesSlots ? true : nil)] }

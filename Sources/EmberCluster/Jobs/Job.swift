@@ -83,7 +83,7 @@ public struct Job: Identifiable, Hashable, Sendable {
     /// Revision of the last change to this record.
     public var revision: Revision
     /// Why the job was started, if that is on record. It does not affect how the job runs, but the
-    /// API shows it, and the planner recognises its own steps by it.
+    /// API shows it, and the autopilot recognises its own steps by it.
     package var purpose: Purpose?
 
     /// Creates a job. The defaults describe a new job for ``ClusterCommand/createJob(_:)``.
@@ -123,21 +123,24 @@ public struct JobBlocker: Hashable, Sendable {
 }
 
 extension Job {
-    /// What a client has asked for, where ``Job/kind`` only says how that is done.
+    /// The reason for a job, where ``Job/kind`` does not show it. For example, a migration may
+    /// serve to drain a node.
     package enum Purpose: Hashable, Sendable {
         case migration(MigrationGoal)
         /// A failover or a migration that leaves the node without slots to serve.
         case drain(NodeID)
-        /// A step of the planner. The reason is a clause of at most ``AuditRecord/textByteLimit``.
+        /// A step that the autopilot takes towards a goal of the spec. The reason has at most
+        /// ``AuditRecord/textByteLimit`` bytes.
         case step(ClusterSpec.Goal, reason: String)
 
-        /// A step whose reason is cut as in the audit, so that the log takes it.
+        /// Creates the purpose of an autopilot step, and cuts the reason to the length that the log
+        /// accepts.
         package static func step(_ goal: ClusterSpec.Goal, because reason: String) -> Purpose {
             .step(goal, reason: AuditRecord.truncated(reason))
         }
     }
 
-    /// The ``createdBy`` of the planner's steps.
+    /// The value of ``createdBy`` for jobs that the autopilot starts.
     package static let autopilot = "autopilot"
 
     /// Whether a client has asked for the job, as opposed to a node starting it by itself.

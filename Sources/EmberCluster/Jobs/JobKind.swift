@@ -31,7 +31,8 @@ extension Job {
         /// Give the slots of lost shards to other shards, and bring their keys back.
         case shardRecovery(ShardRecoveryRequest)
 
-        /// The parameters, which know the rules of their kind.
+        /// The job's parameters, as the protocol through which generic code applies the rules of
+        /// each kind.
         package var request: any JobRequest {
             switch self {
             case .bootstrap(let request): request
@@ -66,7 +67,7 @@ extension Job {
         /// The leader takes a step in the recovery of lost shards.
         case shardRecovery(ShardRecoveryStep)
 
-        /// The change, which knows the rules of its kind.
+        /// The update's payload, as the protocol through which generic code applies it.
         package var content: any JobUpdate {
             switch self {
             case .migration(let content): content
@@ -87,7 +88,8 @@ public struct JobRecords: Hashable, Sendable {
     public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
     /// The progress and the result of each key job.
     package var keyJobs: OrderedTable<KeyJobRecord> = OrderedTable()
-    /// The position in the queue, the grant and the last renewal of each maintenance.
+    /// The state of each maintenance window: its position in the queue, its grant and its last
+    /// renewal.
     package var maintenances: OrderedTable<MaintenanceRecord> = OrderedTable()
     /// The progress and the counts of each backup, verification and restore.
     package var archiveJobs: OrderedTable<ArchiveJobRecord> = OrderedTable()
@@ -108,14 +110,14 @@ package typealias AuditFields = [(name: String, value: Any?)]
 
 /// The rules of one kind of job.
 package protocol JobRequest: Sendable {
-    /// The lowest level of a cluster whose log may have the job.
+    /// The feature level (format version) that the cluster needs for this job.
     var level: FeatureLevel { get }
     /// The role of a client that may start the job.
     var requiredRole: AccessRole { get }
-    /// What the audit says about its start. By default nothing.
+    /// The fields that the audit records when the job starts. By default there are none.
     var auditFields: AuditFields { get }
-    /// Whether the job makes sense in any cluster, and changes nothing when it is repeated. By
-    /// default it does not.
+    /// Whether the request stays valid if this node joins another cluster, and is harmless to
+    /// repeat there. False by default.
     var outlivesCluster: Bool { get }
 
     /// Why the job cannot be made; by default nil.
@@ -124,7 +126,8 @@ package protocol JobRequest: Sendable {
     /// request counts as a repeat and gets the earlier job. By default jobs do not exclude each
     /// other.
     func isExcluded(by other: Job) -> Bool
-    /// Whether the shard gets another primary, or gives or gets slots. By default it does not.
+    /// Whether the job changes this shard's primary, or moves slots to or from it. False by
+    /// default.
     func involves(_ shard: ShardID) -> Bool
     /// Whether the state shows work that is left. The job cannot succeed then. By default false.
     func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool
@@ -153,7 +156,7 @@ extension JobRequest {
 package protocol JobUpdate: Sendable {
     /// The name of its entry in logs and metrics.
     var name: String { get }
-    /// The lowest level of a cluster whose log may have the entry.
+    /// The feature level (format version) that the cluster needs for this update.
     var level: FeatureLevel { get }
     /// The role of a client that may ask for it.
     var requiredRole: AccessRole { get }

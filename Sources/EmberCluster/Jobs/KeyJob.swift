@@ -29,8 +29,8 @@ public struct KeyJobRequest: Hashable, Sendable {
     package var pattern: [UInt8]
     /// The type of the keys to match, one of ``types``; nil for any type.
     package var type: String?
-    /// Keys that each primary visits per second; 0 for no limit. ``KeyJobRecord/rateLimit``
-    /// replaces it.
+    /// The initial limit on the keys that each primary visits per second; 0 for no limit.
+    /// ``KeyJobRecord/rateLimit`` has the current one.
     package var rateLimit: UInt64
     /// The only database that the job visits; nil in the keyspace `slots`.
     package var database: Database?
@@ -80,7 +80,8 @@ public struct KeyJobRequest: Hashable, Sendable {
         var rest = pattern[...]
         while let byte = rest.popFirst() {
             if byte == UInt8(ascii: "*") || byte == UInt8(ascii: "?") { continue }
-            // A negated class counts as a wildcard. It ends where it does for the matcher.
+            // A negated class such as `[^a]` counts as a wildcard. Find its end in the same way as
+            // `GlobMatcher`.
             guard byte == UInt8(ascii: "["), rest.popFirst() == UInt8(ascii: "^") else {
                 return false
             }
@@ -118,7 +119,8 @@ extension KeyJobRequest: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .admin }
 
-    /// The pattern comes last, because the audit cuts long texts.
+    /// The request's fields for the audit. The pattern comes last, because the audit cuts long
+    /// texts.
     package var auditFields: AuditFields {
         var timeToLive: Int64?
         if case .expire(let milliseconds, _) = action { timeToLive = milliseconds }
@@ -179,7 +181,7 @@ extension KeyJobRequest: JobRequest {
     }
 }
 
-/// The findings of a key job in some slots. Results of different slots add up.
+/// What a key job has counted and collected in some slots. Results of different slots add up.
 package struct KeyJobResult: Hashable, Sendable {
     package var visitedCount: UInt64 = 0
     package var matchedCount: UInt64 = 0
@@ -191,7 +193,8 @@ package struct KeyJobResult: Hashable, Sendable {
     package var samples: [[UInt8]] = []
     /// The analysis of the keys; nil unless the job analyzes keys.
     package var analysis: KeyAnalysis?
-    /// ``ScanCursor/position`` within a database. It is 0 at its end, and in the keyspace `slots`.
+    /// How far the scan of a numbered database has come, as a ``ScanCursor/position``. It is 0 when
+    /// the scan has ended, and in a cluster without numbered databases.
     package var position: UInt32 = 0
 
     /// The maximum number of ``samples``. It is enough to show whether a pattern matches the
@@ -205,7 +208,8 @@ package struct KeyJobResult: Hashable, Sendable {
 
     package init() {}
 
-    /// The visited part of the database, below 1. Hashes spread its keys evenly over the positions.
+    /// The fraction of the database that has been visited, from 0 to below 1. The cursor position
+    /// is a good estimate, because hashing spreads the keys evenly.
     package var visitedShare: Double { Double(position) / Double(UInt64(1) << 32) }
 
     /// Adds a later result.
@@ -224,7 +228,7 @@ package struct KeyJobResult: Hashable, Sendable {
     }
 }
 
-/// The present state of a key job, beside its request.
+/// The progress and the result so far of a job that counts, analyzes, deletes or expires keys.
 package struct KeyJobRecord: Identifiable, Hashable, Sendable {
     package let id: JobID
     /// The slots that no primary has finished yet, or whose changes may have been lost.
@@ -244,7 +248,8 @@ package struct KeyJobRecord: Identifiable, Hashable, Sendable {
 /// The progress that a primary has made with a key job since its last report.
 public struct KeyJobReport: Hashable, Sendable {
     package let shard: ShardID
-    /// ``Shard/primarySince`` of the primary.
+    /// The revision at which the reporting node became the primary. It shows whether the report is
+    /// outdated.
     package let primarySince: Revision
     /// The finished slots. The primary has visited all keys of these slots. Its disk and its
     /// replicas in sync have the changes.

@@ -1,4 +1,4 @@
-/// The log's record of a maintenance, beside its job.
+/// The state of a maintenance window that its ``Job`` does not hold: the grant and the renewals.
 package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
     /// The permission to stop the nodes.
     package struct Grant: Hashable, Sendable {
@@ -6,7 +6,7 @@ package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
         package let processes: [InSyncMember]
         /// When it was granted, in wall-clock milliseconds since 1970.
         package let time: Int64
-        /// Index of its entry.
+        /// The index of the log entry that granted the window.
         package let revision: Revision
 
         package init(processes: [InSyncMember], time: Int64, revision: Revision) {
@@ -18,11 +18,13 @@ package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
 
     /// The id of its job.
     package let id: JobID
-    /// Index of the request. It orders the queue, because the ids of jobs come from many clocks.
+    /// The index of the log entry that requested the window. It orders the queue; job ids cannot,
+    /// because their timestamps come from different clocks.
     package let requestRevision: Revision
-    /// Index of the entry at which the time to live began last.
+    /// The index of the log entry that last restarted the window's time to live.
     package var renewalRevision: Revision
-    /// The time of that entry, in wall-clock milliseconds since 1970. It is only shown.
+    /// When the time to live last restarted, in wall-clock milliseconds since 1970. It is for
+    /// display only.
     package var renewedAt: Int64
     /// The permission to stop the nodes; nil while the maintenance waits for it.
     package var grant: Grant?
@@ -36,9 +38,10 @@ package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
     }
 }
 
-/// One maintenance, as a state shows it (see "Maintenances" in ClusterEngine/DESIGN.md).
+/// A maintenance window: its job, its request and its record together (see "Maintenances" in
+/// ClusterEngine/DESIGN.md).
 package struct Maintenance: Identifiable, Hashable, Sendable {
-    /// The raw value is its name in the REST API.
+    /// The stage that a maintenance window is in. The raw value is its name in the REST API.
     package enum State: String, Hashable, Sendable, CaseIterable {
         case waiting, granted, ended, expired, cancelled
     }
@@ -46,7 +49,8 @@ package struct Maintenance: Identifiable, Hashable, Sendable {
     package let job: Job
     package let request: MaintenanceRequest
     package let record: MaintenanceRecord
-    /// The nodes of its grant, or else those that its scope has now. Ascending.
+    /// The nodes that may be stopped, in ascending order. Before the grant, these are the nodes
+    /// that the request covers now.
     package let nodes: [NodeID]
 
     package var id: JobID { job.id }
@@ -117,14 +121,15 @@ extension ClusterState {
         return found
     }
 
-    /// The nodes of all open maintenances: granted for those that may be stopped now, or else
-    /// waiting.
+    /// For each node in a maintenance window that has not ended, whether the window is granted or
+    /// still waiting.
     package var maintenanceStates: [NodeID: Maintenance.State] {
         let pairs = openMaintenances.flatMap { open in open.nodes.map { ($0, open.state) } }
         return Dictionary(pairs) { $0 == .granted ? $0 : $1 }
     }
 
-    /// The conflict with the granted maintenance of one of these nodes; nil if they have none.
+    /// Returns a conflict error if one of these nodes is in a granted maintenance window; otherwise
+    /// nil.
     package func conflict(withMaintenanceOf ids: [NodeID]) -> ClusterError? {
         let granted = nodesUnderMaintenance
         return ids.lazy.compactMap { granted[$0] }.first.map { .conflictingJob($0) }

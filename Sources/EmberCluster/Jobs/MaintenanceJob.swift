@@ -31,14 +31,15 @@ public struct MaintenanceRequest: Hashable, Sendable {
         /// A shard may be without a primary, and the cluster without a quorum.
         case outage = 2
 
-        /// The risk that these overrides accept.
+        /// Creates the tolerance that corresponds to the blocker codes which the client has
+        /// overridden.
         public init(overriding codes: Set<Blocker.Code>) {
             self =
                 codes.contains(.stopsServing)
                 ? .outage : codes.contains(.stopsWrites) ? .refusedWrites : .none
         }
 
-        /// The override that names it; nil for ``none``.
+        /// The blocker code that a client overrides to accept this risk; nil for ``none``.
         public var override: Blocker.Code? {
             switch self {
             case .none: nil
@@ -64,7 +65,8 @@ public struct MaintenanceRequest: Hashable, Sendable {
     public var endsOnRestart = true
     /// The risk that the client accepts. Default: ``Tolerance/none``.
     public var tolerance = Tolerance.none
-    /// Whether an admin has asked for it. See ``openLimit``.
+    /// Whether an admin has asked for the window. Those of admins count separately towards
+    /// ``openLimit``.
     public var isOfAdmin = false
     /// The processes that ran on the nodes of the scope when the request arrived.
     package var processes: [InSyncMember] = []
@@ -220,8 +222,8 @@ extension MaintenanceUpdate: JobUpdate {
             record.renewedAt = time
             state.jobs.update(id) { $0.phase = "granted" }
             state.jobs.update(id) { $0.blockers = [] }
-            // Other grants and the planner's steps require the revision that they were planned on.
-            // Changing the revision refuses those that did not take this grant into account.
+            // Advance the revision. Other grants and autopilot steps are conditional on it, so
+            // those that were planned without knowing of this grant are refused.
             state.revision = index
         }
         record.renewalRevision = index
@@ -232,8 +234,9 @@ extension MaintenanceUpdate: JobUpdate {
 }
 
 extension ClusterState {
-    /// Why the maintenance cannot be granted now. The grant's precondition is not enough, because a
-    /// new job may be about to give a node work without having changed the revision.
+    /// Returns an error if the window cannot be granted now. Checking the revision alone would miss
+    /// a new job that is about to give one of the nodes work, because creating a job does not
+    /// change the revision.
     fileprivate func refusal(ofGranting maintenance: Maintenance) -> ClusterError? {
         if let job = maintenance.nodes.lazy.compactMap(runningCopy).first {
             return .conflictingJob(job.id)

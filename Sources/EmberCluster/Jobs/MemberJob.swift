@@ -1,6 +1,6 @@
-/// A step of the planner that changes the members of one shard (see "Planner and impact" in
-/// ClusterEngine/DESIGN.md). The entry that makes its job also makes the change, so a step whose
-/// guard fails leaves nothing behind.
+/// A step of the autopilot that changes the members of one shard (see "Planner and impact" in
+/// ClusterEngine/DESIGN.md). One log entry both creates the job and makes the change, so a step
+/// that fails its safety check leaves nothing behind.
 public struct MemberChange: Hashable, Sendable {
     /// The change to the node.
     public enum Action: UInt8, Hashable, Sendable, CaseIterable {
@@ -82,7 +82,8 @@ extension MemberChange: JobRequest {
     }
 }
 
-/// An operator lets the planner take the steps that it only advises, until none is left.
+/// An operator's request to carry out the steps towards the spec that the autopilot would otherwise
+/// only recommend.
 public struct PlanRequest: Hashable, Sendable {
     /// ``AutomationState/specRevision`` of the spec that is meant. The job fails if the spec has
     /// another revision.
@@ -111,7 +112,8 @@ extension PlanRequest: JobRequest {
 }
 
 extension ClusterState {
-    /// Makes the change without its guards, and without a job.
+    /// Applies the change of members directly, without the safety checks and without creating a
+    /// job.
     package mutating func make(_ change: MemberChange, at index: Revision) -> ApplyOutcome {
         switch change.action {
         case .add: return replicate(change.node, change.shard, expecting: nil, index)
@@ -136,7 +138,7 @@ extension ClusterCommand {
         return memberChange.flatMap { $0.action == .remove ? $0.node : nil }
     }
 
-    /// The step of the planner that the entry takes; nil for any other entry.
+    /// The change of a shard's members that this entry starts; nil for any other entry.
     package var memberChange: MemberChange? {
         guard case .createJob(let job) = action, case .membership(let change) = job.kind else {
             return nil

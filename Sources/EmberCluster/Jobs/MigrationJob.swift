@@ -1,12 +1,15 @@
-/// What a client wants of a migration. The moves that reach it follow from the latest state.
+/// The result that a client wants from a migration. The actual moves are computed from it and the
+/// latest state.
 package enum MigrationGoal: Hashable, Sendable {
-    /// The slots go to one shard. With a source, they must be there or at the target.
+    /// Move the slots to the shard `to`. If `from` is given, each slot must belong to that shard or
+    /// to the target already.
     case move(SlotSet, from: ShardID?, to: ShardID)
     /// Each shard gets its share, within `tolerance` percent. Without a measure the number of
     /// slots counts.
     case balance(
         weights: [ShardID: Int], measure: SlotMeasure?, excluded: Set<ShardID>, tolerance: Int)
-    /// The moves of a dry run, by target. The topology must still have that revision.
+    /// Make exactly the moves that a dry run has shown, listed by target shard. The topology must
+    /// still have the revision `basedOn`.
     case reviewed([ShardID: SlotSet], basedOn: Revision)
 }
 
@@ -81,8 +84,8 @@ public struct MigrationOptionsChange: Hashable, Sendable {
     /// The new cut-over mode. ``MigrationOptions/CutOver/automatic`` releases a cut-over that
     /// waits.
     public var cutOver: MigrationOptions.CutOver?
-    /// If given, nothing changes unless the slots are to change hands at this time; see
-    /// ``MigrationOptions/CutOver/at(_:)``. An operator may have decided otherwise meanwhile.
+    /// If set, the change applies only if the cutover is still scheduled for this time. This keeps
+    /// the timer of a scheduled cutover from overriding an operator who has rescheduled it.
     public var dueTime: Int64?
 
     /// Creates the change for ``ClusterCommand/steerMigration(_:_:)``.
@@ -109,7 +112,7 @@ public struct MigrationOptionsChange: Hashable, Sendable {
     }
 }
 
-/// The present state of a migration, beside the plan that was requested.
+/// The current options and the progress of a migration.
 public struct MigrationRecord: Identifiable, Hashable, Sendable {
     /// The job of the migration, or of an import.
     public let id: JobID

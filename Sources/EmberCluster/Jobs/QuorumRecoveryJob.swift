@@ -1,8 +1,9 @@
 /// An admin states that some nodes are stopped, so that the others go on without a quorum (see
 /// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md).
 ///
-/// No entry creates its job, because there is no leader. The job is part of the forced snapshot,
-/// and ends when the surviving shards have chosen their primaries.
+/// No log entry creates this job, because there is no leader. It is written into the snapshot from
+/// which the survivors restart Raft, and ends when the surviving shards have chosen their
+/// primaries.
 public struct QuorumRecoveryRequest: Hashable, Sendable {
     /// The lost nodes, in ascending order and without duplicates. They stay members, so that they
     /// can return.

@@ -14,7 +14,7 @@ public struct ShardRecoveryRequest: Hashable, Sendable {
         case archive
         /// A client restores a backup directory.
         case upload
-        /// The slots open without keys.
+        /// The keys are given up, and the slots are served empty.
         case empty
     }
 
@@ -42,13 +42,15 @@ public struct ShardRecoveryRequest: Hashable, Sendable {
         /// given away. They also get those slots of the lost shard that another job has closed,
         /// because that job brings the keys.
         package var receivers: [Receiver] = []
-        /// ``ClusterState/revision`` before the first attempt. Later owners never had the keys.
+        /// The topology revision before the first recovery attempt. Shards that got the slots after
+        /// it never had the lost keys.
         package var revision: Revision
         /// When the first attempt was requested, in Unix milliseconds.
         package var requestedAt: Int64
         /// The time to restore, in Unix milliseconds; nil for the last one that can be restored.
         package var time: Int64?
-        /// Whether an earlier attempt may have written keys of another time.
+        /// Whether existing keys must be replaced, because an earlier attempt may have restored
+        /// them to a different time.
         package var replacesKeys = false
 
         package init(of shard: ShardID, after revision: Revision, at requestedAt: Int64) {
@@ -99,7 +101,8 @@ extension ShardRecoveryRequest: JobRequest {
         guard isCurrent, receivers.allSatisfy({ state.shards[$0.shard] != nil }) else {
             return .notReady("the cluster changed while the recovery was planned; try again")
         }
-        // Only one restore runs at a time, so the two would wait for each other.
+        // Check for a running restore. Only one restore runs at a time, so that restore and this
+        // recovery would wait for each other.
         let restore = state.archiveJobs.first {
             $0.request.restore?.slots.intersection(slots).isEmpty == false
         }
@@ -137,8 +140,8 @@ extension ShardRecoveryRequest: JobRequest {
         for restore in state.restores(of: id) {
             _ = state.end(restore.id, .cancelled, job.endedAt ?? 0, job.revision)
         }
-        // Record the new tenures, because the restorable window may only resume once the archive
-        // has the streams up to this point.
+        // Record the slots' new owners for the archive. The restorable window may only resume once
+        // their writes are archived up to this point.
         if job.status == .succeeded, state.archive.isOn {
             state.noteTenures(of: slots, job.revision)
         }
@@ -154,7 +157,8 @@ extension ShardRecoveryRequest: JobRequest {
 /// A step of the leader in the recovery of lost shards.
 public struct ShardRecoveryStep: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
-        /// Gives the slots to their receivers. Refused until the quarantine has ended.
+        /// Gives the lost slots to their new shards. Refused while the former owner may still be
+        /// serving them.
         case assign
         /// Starts a restore with this ID, at this time in Unix milliseconds.
         case restore(RestoreRequest, as: JobID, at: Int64)

@@ -15,6 +15,8 @@ package struct GlobMatcher {
     private var steps: Int
     private var budget: Int
 
+    /// Creates a matcher with a budget of steps.
+    ///
     /// - Parameter steps: The initial budget. Using up the default takes some hundredths of a
     ///   second.
     package init(steps: Int = 1 << 24) {

@@ -157,7 +157,8 @@ package struct KeyAnalysis: Hashable, Sendable {
         guard let index = index(of: type) else { return }
         types[index].usage.add(usage)
         prefixes.add(usage, to: options.prefix(of: name))
-        // Most keys enter no list, so their names are not copied.
+        // Most keys are too small for the lists of largest keys, so check that before copying the
+        // name.
         let count = options.topCount
         guard
             types[index].largest.admits(usage.memoryBytes, by: \.memoryBytes, count: count)
@@ -171,7 +172,7 @@ package struct KeyAnalysis: Hashable, Sendable {
         types[index].longest.rank([key], by: \.length, count: count)
     }
 
-    /// Brings the analysis within the limits of its wire form.
+    /// Drops the least used prefixes, so that the analysis fits the size limit of its encoding.
     package mutating func trim() { prefixes.trim() }
 
     /// Adds the analysis of other keys.

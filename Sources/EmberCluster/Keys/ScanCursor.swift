@@ -7,7 +7,8 @@
 /// A position in the keys of one slot. All lower slots are done.
 package struct ScanCursor: Hashable, Sendable {
     package let slot: HashSlot
-    /// ``OpenSlot/opening`` while the scan reads the keys at the target. Otherwise 0.
+    /// While the scan reads the target of a key-by-key migration, the log index at which that
+    /// migration began. Otherwise 0.
     package let opening: Revision
     /// Identifies the store to which ``position`` refers. Any other store scans the slot from its
     /// start.
@@ -73,7 +74,8 @@ extension HashSlot {
         var number = 0
         while missing > 0 {
             number += 1
-            // Counting without a digit for zero yields the shorter words first.
+            // Turn the counter into a word by bijective numeration (as for spreadsheet columns),
+            // which yields shorter words first.
             var word = UInt32(0)
             var length = 0
             var rest = number

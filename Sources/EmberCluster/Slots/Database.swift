@@ -8,7 +8,7 @@ public enum KeyspaceKind: UInt8, Hashable, Sendable, CaseIterable {
     /// The client's `SELECT` decides, as in a standalone Redis. One shard has all keys.
     case databases = 1
 
-    /// The database that is this slot; nil in ``slots``.
+    /// The numbered database that this slot stores; nil if the cluster uses hash slots.
     @inlinable
     public func database(of slot: HashSlot) -> Database? {
         self == .databases ? Database(slot) : nil
@@ -28,7 +28,7 @@ public struct Database: Hashable, Comparable, Sendable {
     /// The database of a new connection.
     @inlinable public static var zero: Database { Database(HashSlot(unchecked: 0)) }
 
-    /// The database that is this slot.
+    /// Creates the database whose keys are stored in this slot.
     @inlinable
     public init(_ slot: HashSlot) { self.slot = slot }
 
@@ -52,7 +52,8 @@ extension Database: CustomStringConvertible {
     public var description: String { slot.description }
 }
 
-/// The slot of a key in either keyspace: its database, or without one the slot of its hash.
+/// Returns the slot of a key: the database's slot if a database is given, and otherwise the key's
+/// hash slot.
 @inlinable @inline(__always)
 public func keySlot(_ key: UnsafeRawBufferPointer, in database: Database?) -> HashSlot {
     database?.slot ?? keySlot(key)

@@ -7,11 +7,11 @@ public struct MoveStatus: Hashable, Sendable {
         case waiting
         /// The keys are on their way.
         case copying
-        /// The replicas and the disk of the target get the keys.
+        /// The target has the keys, and is passing them to its replicas and its disk.
         case securing
         /// Only the cut-over is missing.
         case ready
-        /// Clients of the slots wait until the log has decided.
+        /// The cutover: commands for the slots wait until the change of owner is committed.
         case handingOver
     }
 

@@ -4,9 +4,10 @@ package enum PrimaryQuestion: Hashable, Sendable {
     case weights(SlotMeasure)
     /// "What is the progress of the slots that you are moving to other shards?"
     case moves
-    /// "Are keys of this slot left?" The opening is 0 for a slot that is not open.
+    /// "Are keys of this slot left?" `opening` identifies the slot's key-by-key migration, and is 0
+    /// if there is none.
     case drain(HashSlot, opening: Revision)
-    /// "How many bytes of keys may other shards bring?"
+    /// "How much memory do you have left for keys from other shards?"
     case room
     /// "What are the keys, the memory and the traffic of each slot that you serve?"
     case statistics

@@ -17,8 +17,8 @@ extension ClusterState {
         let held = futureHoldings(leaving: untouched, isStaying).map {
             (id: $0.shard, count: $0.slots.count, slots: $0.movable)
         }
-        // The shards with the most slots come first and keep any odd slots, so that fewer slots
-        // move.
+        // Sort the shards with the most slots first. If the slots do not divide evenly, these
+        // shards keep the extra ones, so that fewer slots move.
         let staying = held.filter { isStaying($0.id) }.sorted {
             ($1.count, $0.id) < ($0.count, $1.id)
         }

@@ -13,7 +13,7 @@ public struct SlotGenerations: Hashable, Sendable {
     /// Creates the generations of a cluster in which no slot has ever had an owner.
     public init() { self.init(of: SlotMap()) }
 
-    /// Generations for a state that has none: each slot counts as assigned once, at the start.
+    /// Creates the generations for a slot map without a past: every slot has generation 0.
     public init(of slots: SlotMap) {
         holders = slots
         numbers = [Revision](repeating: 0, count: HashSlot.count)
@@ -29,13 +29,15 @@ public struct SlotGenerations: Hashable, Sendable {
         for run in runs { set(SlotSet([run.range]), to: run.generation) }
     }
 
-    /// The generation of the slot; 0 if it has never changed hands.
+    /// The log index at which the slot's current or last shard got it; 0 if it has never changed
+    /// hands.
     public subscript(slot: HashSlot) -> Revision { numbers[slot.index] }
 
     /// The current or last shard of the slot; nil when that shard is gone, or when there was none.
     public func holder(of slot: HashSlot) -> ShardID? { holders.owner(of: slot) }
 
-    /// Assigns the slots to the shard at this index. Slots that it had last keep their generation.
+    /// Assigns the slots to the shard, and records `index` as their generation. Slots whose last
+    /// owner was this same shard keep their generation, so its keys stay valid.
     mutating func give(_ slots: SlotSet, to shard: ShardID, at index: Revision) {
         set(holders.assign(slots, to: shard), to: index)
     }
@@ -47,14 +49,16 @@ public struct SlotGenerations: Hashable, Sendable {
         set(slots, to: index)
     }
 
-    /// The generations as the target of these open slots sees them.
+    /// Returns a copy for the target of these key-by-key migrations. Each migrating slot gets the
+    /// log index at which its migration began as its generation.
     package func importing(_ openSlots: [OpenSlot]) -> SlotGenerations {
         var generations = self
         for open in openSlots { generations.numbers[open.slot.index] = open.opening }
         return generations
     }
 
-    /// Removes the shard. A later shard with the same id starts with new generations.
+    /// Forgets which slots the shard had. If a later shard with the same id gets them, the old keys
+    /// do not become valid again.
     mutating func forget(_ shard: ShardID) { holders.unassign(holders.slots(of: shard)) }
 
     private mutating func set(_ slots: SlotSet, to generation: Revision) {
@@ -110,8 +114,8 @@ package struct OwnedSlots: Sendable {
     package let cluster: ClusterID
     package let keyspace: KeyspaceKind
     package let revision: Revision
-    /// Index of the entry that made this node a member. It is the generation of the slots that it
-    /// brought.
+    /// The index of the log entry that made this node a member. The keys that the node brought into
+    /// the cluster count as acquired at this index.
     package let memberSince: Revision
     /// The slots that the node serves. Nil while the applied state does not yet contain the node's
     /// current membership: the node is then replaying older entries, which say nothing about its
@@ -141,8 +145,8 @@ package struct OwnedSlots: Sendable {
         self.generations = generations
     }
 
-    /// Whether this node has joined the cluster and brought its served slots. A founder starts
-    /// without slots.
+    /// Whether this node joined an existing cluster, and so may have brought slots. False for the
+    /// node that founded the cluster, which starts without slots.
     package var hasJoined: Bool { memberSince != ClusterState.founderRaftID }
 
     /// The slots whose generation, ownership or expected arrival differs from `earlier`; nil if all

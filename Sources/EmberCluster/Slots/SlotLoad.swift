@@ -10,7 +10,7 @@ package struct SlotLoad: Hashable, Sendable {
     package var sentBytes: UInt64
     /// Received and sent bytes per second, averaged over about a minute.
     package var bytesPerSecond: UInt64
-    /// Keys that have an expiry time. The bus does not carry it.
+    /// The number of keys that have an expiry time. It is not sent to other nodes.
     package var expiringKeyCount: Int
 
     package init(

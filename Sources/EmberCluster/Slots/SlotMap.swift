@@ -3,7 +3,8 @@
 /// Invariant: an entry is 0 (unassigned) or `1 + position` of a shard in `shards`.
 public struct SlotMap: Hashable, Sendable {
     private var owners: [UInt16]
-    /// Shards that own or once owned a slot; positions are stable while `owners` may name them.
+    /// The shards that own or once owned a slot. `owners` refers to them by position, so a shard
+    /// keeps its position while it has slots.
     private var shards: [ShardID]
     /// Number of slots with an owner.
     public private(set) var assignedCount: Int

@@ -35,7 +35,7 @@ public struct SlotRange: Hashable, Comparable, Sendable {
         self.init(start: start, end: end)
     }
 
-    /// For indexes that are slots by construction; at least one.
+    /// Creates a range from indexes that are known to be valid slots. They must not be empty.
     init(indexes: Range<Int>) {
         start = HashSlot(unchecked: UInt16(indexes.lowerBound))
         end = HashSlot(unchecked: UInt16(indexes.upperBound - 1))

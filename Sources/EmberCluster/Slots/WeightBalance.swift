@@ -29,7 +29,8 @@ extension ClusterState {
         var total = holdings.reduce(0) { $0 + sums[$1.shard, default: 0] }
         var rules = rules
 
-        // 1) Each slot that is too heavy gets one of the largest shards, if possible its own.
+        // 1) A slot that is heavier than any shard's share gets a shard to itself. Choose among the
+        //    shards with the largest share, and prefer the slot's current owner.
         let largest = staying.map(weight).max() ?? 1
         let share = total * largest / staying.map(weight).reduce(0, +)
         var moves: [SlotMove] = []
@@ -148,7 +149,8 @@ private struct WeightSpread {
 
     private let load: PositiveWeights
     private let rules: BalanceRules
-    /// Slots that have displaced others. They move no further.
+    /// Heavy slots that were moved to a shard which must give away light slots in return. They are
+    /// not moved again.
     private var placed = SlotSet()
     /// How far a shard may remain from its share, in percent. It is less than the tolerance, so
     /// that the next small change does not make slots move again.
@@ -160,7 +162,8 @@ private struct WeightSpread {
     /// The shards that the moved slots come from.
     private var sources: [HashSlot: ShardID] = [:]
 
-    /// A shard may get more than its share after it has given slots, and then gives some again.
+    /// The maximum number of balancing rounds. One may not be enough, because a shard that has
+    /// given slots away can later receive more than its share.
     private static let roundLimit = 5
 
     init(_ load: PositiveWeights, tolerance: Int, _ rules: BalanceRules) {
@@ -307,7 +310,7 @@ private struct WeightSpread {
         }
     }
 
-    /// Whether the taker can have the slot, and stays within its share.
+    /// Whether the receiving shard can take the slot without exceeding its share.
     private func lacks(_ slot: HashSlot) -> Bool {
         load[slot] <= -shards[taker].surplus && fits(slot, into: taker)
     }

@@ -13,21 +13,23 @@ public struct ClusterSpec: Hashable, Sendable {
 
     /// The failure domain that a shard's members should not share.
     public enum FailureDomain: UInt8, Hashable, Sendable, CaseIterable {
-        /// ``ClusterNode/zone``. A node without one counts by its host.
+        /// Members should be in different availability zones. For a node without a zone, its host
+        /// counts instead.
         case zone = 0
-        /// ``ClusterNode/host``.
+        /// Members should be on different hosts.
         case host = 1
     }
 
     /// The measure by which the slots are balanced.
     public enum Measure: UInt8, Hashable, Sendable, CaseIterable {
-        /// The processor time of their commands. Memory is a limit then.
+        /// Balance by the processor time of the slots' commands. Memory then only limits what a
+        /// shard can receive.
         case cpu = 0
         /// The memory of their keys.
         case memory = 1
     }
 
-    /// The aims of the planner, the most important first. A step towards one goal never undoes a
+    /// The aims of the autopilot, the most important first. A step towards one goal never undoes a
     /// more important goal.
     public enum Goal: UInt8, Hashable, Comparable, Sendable, CaseIterable {
         /// Each shard has its replicas, and no member that is lost or leaving.
@@ -93,7 +95,7 @@ public struct ClusterSpec: Hashable, Sendable {
         self.replicasPerShard = replicasPerShard
     }
 
-    /// The mode that holds for the goal.
+    /// Whether the autopilot acts, only advises, or does nothing for this goal.
     public func mode(of goal: Goal) -> Mode {
         switch goal {
         case .copies, .failureDomains, .shards: shapeMode
@@ -145,7 +147,7 @@ public struct ClusterSpec: Hashable, Sendable {
 /// The state of the cluster's automation: the spec, the pauses, and what the automation must
 /// remember.
 public struct AutomationState: Hashable, Sendable {
-    /// The automation that operators have stopped. A pause may have run out.
+    /// The pauses that operators have put on automatic actions. It may include expired ones.
     public package(set) var pauses: OrderedTable<AutomationPause> = OrderedTable()
     /// The declared shape of the cluster; nil for a cluster that keeps whatever shape operators
     /// give it.
@@ -156,9 +158,9 @@ public struct AutomationState: Hashable, Sendable {
     /// The schedules of backups, and the progress of the archive.
     package var archive = ArchiveState()
     package var keyOrigins = KeyOrigins()
-    /// See ``ClusterState/timeline``.
+    /// The storage of ``ClusterState/timeline``, which changes when a lost quorum is recovered.
     var timeline = Timeline.original
-    /// See ``ClusterState/closures``.
+    /// The storage of ``ClusterState/closures``: the slots that operations have closed to clients.
     var closures = OrderedTable<SlotClosure>()
 
     /// Whether there is a spec, or one was removed.
@@ -166,7 +168,8 @@ public struct AutomationState: Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// The spec, unless it leaves the members of the shards to operators.
+    /// The spec, if the autopilot uses it to manage shards and replicas; nil if that is turned off,
+    /// or there is no spec.
     package var shapingSpec: ClusterSpec? {
         automation.spec.flatMap { $0.shapeMode == .off ? nil : $0 }
     }

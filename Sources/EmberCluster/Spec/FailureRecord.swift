@@ -2,13 +2,14 @@
 /// *fails* while it is down or impaired.
 ///
 /// Without this record, a node that freezes every few seconds would look well between its freezes.
-/// It would get its shard back each time, and would never be down for long enough to be replaced.
-/// A clean stop has a record too, because its downtime counts if the node keeps stopping. It may be
-/// a planned restart, so it begins no probation.
+/// It would get its shard back each time, and would never be down for long enough to be replaced. A
+/// clean stop has a record too, because its downtime counts if the node keeps stopping. It may be a
+/// planned restart, so it does not keep the node from becoming a primary again.
 ///
 /// All times are wall-clock milliseconds, as the leaders have read them.
 package struct FailureRecord: Identifiable, Hashable, Sendable {
-    /// An impairment, with the work that the node was doing when it began.
+    /// A fault of a running node, such as a slow disk, with the work that the node was doing when
+    /// it began.
     package struct Symptom: Hashable, Sendable {
         package let cause: Impairment.Cause
         package let shard: ShardID
@@ -25,24 +26,27 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
     /// Index of the entry with which the last failure began.
     package var revision: Revision = 0
     package var beganAt: Int64 = 0
-    /// Nil while the node is failing.
+    /// When the last failure ended, in Unix milliseconds; nil while the node is still failing.
     package var endedAt: Int64?
     /// The total length of the earlier failures in this series. A series ends when the node stays
-    /// healthy for a whole repair wait.
+    /// healthy for ``ClusterSpec/repairWait``.
     package var earlierLength = Duration.zero
-    /// How long after the end of the failure the planner avoids making the node a primary.
+    /// How long after the end of the failure the autopilot avoids making the node a primary.
     package var probation = Duration.zero
     /// The impairment behind the failure; nil if the node was only down.
     package var symptom: Symptom?
-    /// The node's zone, which the cluster would forget when the planner removes the node.
+    /// The node's zone. It is kept here because the node's own record is deleted when the autopilot
+    /// removes the node.
     package var zone = ""
     /// The members that were up just before the failure, including this node.
     package var memberCount = 0
 
     package static let probationRange = Duration.seconds(300)...Duration.seconds(3_600)
-    /// The cap on the summed failure time. More is not needed, because no repair wait is longer.
+    /// The cap on the summed failure time. The sum is compared with ``ClusterSpec/repairWait``,
+    /// which is never longer than this.
     package static let lengthLimit = Duration.milliseconds(ClusterSpec.repairWaitRange.upperBound)
-    /// The probation halves each time that the node has been healthy for so long.
+    /// A failed node is not made a primary for a while. That probation halves each time the node
+    /// has been healthy for this long.
     private static let halvingInterval = Duration.seconds(3_600)
     /// Reports within this time count as one failure, because a failover, gossip and the node
     /// itself each notice the same fault.
@@ -64,7 +68,8 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
         return 1 + (0..<4).count { shortest * (1 << $0) < probation }
     }
 
-    /// The time that the node has spent failing since it was last healthy for a whole repair wait.
+    /// The total time that the node has been failing since it was last healthy for `repairWait`
+    /// without interruption.
     package func failedTime(at now: Int64, repairWait: Duration) -> Duration {
         guard healthyTime(at: now) < repairWait else { return .zero }
         return min(
@@ -95,7 +100,7 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
         max(.zero, probation - healthyTime(at: now))
     }
 
-    /// The probation after another failure that begins now.
+    /// How long the node would be avoided as a primary if it failed again now.
     fileprivate func nextProbation(at now: Int64) -> Duration {
         let range = Self.probationRange
         return min(max(decayedProbation(at: now) * 2, range.lowerBound), range.upperBound)
@@ -103,13 +108,13 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// The failure records of the members, and of the nodes that the planner has removed.
+    /// The failure records of the members, and of the nodes that the autopilot has removed.
     package var failures: OrderedTable<FailureRecord> {
         get { automation.memory.failures }
         set { automation.memory.failures = newValue }
     }
 
-    /// The nodes that the planner has removed, and that the cluster still lacks: it has fewer
+    /// The nodes that the autopilot has removed, and that the cluster still lacks: it has fewer
     /// members than before, or none in their zone. An operator accepts the loss by removing those
     /// nodes explicitly.
     package var missingNodes: [FailureRecord] {

@@ -14,7 +14,8 @@ package struct Site: Hashable, Sendable {
 
     /// Counts what a new member here would share with the members of a shard. Less is better.
     ///
-    /// - Returns: The members in its failure domain; then those in its zone plus those on its host.
+    /// - Returns: In `domain`, the number of members in the same failure domain. In `rest`, those
+    ///   in the same zone plus those on the same host.
     package func overlap(with members: [Site]) -> (domain: Int, rest: Int) {
         (
             members.count { $0.domain == domain },
@@ -28,8 +29,8 @@ package struct SiteTable: Sendable {
     private let failureDomain: ClusterSpec.FailureDomain
     private var numbers: [String: Int] = [:]
 
-    /// The default failure domain equals a spec's default, and also applies to a cluster without a
-    /// spec.
+    /// Creates an empty table. The default failure domain is that of a default spec, and also
+    /// applies to a cluster without a spec.
     package init(failureDomain: ClusterSpec.FailureDomain = .zone) {
         self.failureDomain = failureDomain
     }
@@ -80,7 +81,8 @@ package struct PrimarySpread {
     /// The handovers that would take a primary from each zone or host.
     private var options: [[Handover]]
 
-    /// `nameCount` is that of the table which has made the sites.
+    /// Creates a search without shards. Pass the `nameCount` of the ``SiteTable`` that numbered the
+    /// zones and hosts.
     package init(over scope: Scope, nameCount: Int) {
         self.scope = scope
         counts = [Int](repeating: 0, count: nameCount)
@@ -123,7 +125,8 @@ package struct PrimarySpread {
         var gap = 2
         if Mutant.primariesNeverRest.isPlanted { gap = 1 }
         let sources = counts.indices.filter { counts[$0] >= gap && !options[$0].isEmpty }
-        // The search skips zones and hosts that did not help a more crowded source.
+        // Keep the visited set across searches: a zone or host that led nowhere from a more crowded
+        // one cannot help a less crowded one.
         var isReached = [Bool](repeating: false, count: counts.count)
         for source in sources.sorted(by: { (counts[$1], $0) < (counts[$0], $1) })
         where !isReached[source] {

@@ -1,8 +1,9 @@
-/// What the planner must remember about past jobs (see "Planner and impact" in
+/// What the autopilot must remember about past jobs (see "Planner and impact" in
 /// ClusterEngine/DESIGN.md).
 ///
 /// The table of jobs cannot serve for this, because it forgets its oldest records. `redis-cli`
-/// makes one job for each slot, so one resharding would end every hold and every back-off.
+/// makes one job for each slot, so one resharding would make the autopilot forget what operators
+/// have moved and which steps have failed.
 package struct PlannerMemory: Hashable, Sendable {
     /// A job that has ended.
     package struct Ending: Hashable, Sendable {
@@ -18,10 +19,10 @@ package struct PlannerMemory: Hashable, Sendable {
         package func age(at now: Int64) -> Duration { Duration(between: time, and: now) }
     }
 
-    /// A step of the planner that has failed or was cancelled.
+    /// A step of the autopilot that has failed or was cancelled.
     package struct Setback: Hashable, Sendable {
         package let end: Ending
-        /// Nil if an operator has cancelled the step.
+        /// The error with which the step failed; nil if an operator cancelled it.
         package let error: ClusterError?
         /// How many such steps have failed in a row; at most ``countLimit``.
         package let failureCount: Int
@@ -49,7 +50,7 @@ package struct PlannerMemory: Hashable, Sendable {
 
     /// The slots of one migration, or of several that have ended at about the same time.
     package struct Move: Hashable, Sendable {
-        /// The raw values are in snapshots.
+        /// Who started the migration. The raw values are stored in snapshots.
         package enum Origin: UInt8, Hashable, Sendable, CaseIterable {
             case client, load, shape
         }
@@ -70,13 +71,15 @@ package struct PlannerMemory: Hashable, Sendable {
 
     package var failures: OrderedTable<FailureRecord> = OrderedTable()
     package var handovers: OrderedTable<Handovers> = OrderedTable()
-    /// Oldest first; at most ``moveLimit``.
+    /// The recent migrations, oldest first; at most ``moveLimit``.
     package var moves: [Move] = []
     package var migrationSetback: Setback?
-    /// When a client has last closed a slot that it had opened, as `redis-cli` does for each slot.
+    /// When a client last ended a key-by-key migration, as `redis-cli` does for each slot that it
+    /// reshards.
     package var slotClosedAt: Int64?
 
-    /// Beyond this number, records are merged. That can only prolong a hold.
+    /// The maximum number of ``moves``. Beyond it, records are merged, which at worst makes the
+    /// autopilot leave some slots alone for longer.
     package static let moveLimit = 32
 
     package init() {}
@@ -112,7 +115,7 @@ extension ClusterState {
         return setback.end.time < impairments[shard.primary]?.noticedAt ?? .min ? nil : setback
     }
 
-    /// Keeps what the planner must know of a job that has ended.
+    /// Keeps what the autopilot must know of a job that has ended.
     mutating func remember(_ job: Job, endedAt time: Int64) {
         let end = PlannerMemory.Ending(of: job.id, at: time)
         guard job.isOfClient || job.createdBy == Job.autopilot else { return }
@@ -155,7 +158,7 @@ extension ClusterState {
 }
 
 extension Job {
-    /// The setback that this ended job represents; nil if the job has succeeded.
+    /// Returns the record of this job's failure or cancellation; nil if the job has succeeded.
     fileprivate func setback(
         _ end: PlannerMemory.Ending, after last: PlannerMemory.Setback?
     ) -> PlannerMemory.Setback? {

@@ -42,12 +42,13 @@ extension UInt8 {
 /// The capacity for a buffer that receives a large message, so that the buffer need not grow again.
 ///
 /// A buffer that doubles leaves as much freed memory behind as it holds, and the allocator keeps
-/// that for a while. But a sender must not get memory for bytes that it only announces, so it has
-/// to send a thirty-second of them first.
+/// that for a while. So the full size is reserved at once, but only after 1/32 of the message has
+/// arrived. Otherwise a sender could exhaust memory just by announcing a huge message.
 ///
 /// - Returns: Nil if the message is small, or too little of it has arrived.
 package func bufferCapacity(for announcedByteCount: Int, received: Int) -> Int? {
-    // The last read also brings the beginning of what follows.
+    // Leave room for one more read, because the last read may include the start of the next
+    // message.
     let readByteLimit = 1 << 20
     guard announcedByteCount >= readByteLimit, received >= announcedByteCount / 32 else {
         return nil

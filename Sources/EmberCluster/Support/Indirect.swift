@@ -20,7 +20,8 @@ package struct Indirect<Value: Sendable>: Sendable {
     }
 
     package var wrappedValue: Value {
-        // A getter would copy all of the value for the one field that the caller reads.
+        // Use `_read`, because a plain `get` would copy the whole value even if the caller reads
+        // one field.
         _read { yield box.value }
         set { box = Box(newValue) }
     }

@@ -225,7 +225,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     // The admission of requests.
     case servedWithoutLease = "served-without-lease"
 
-    // The order of a turn.
+    // The order in which the engine's actions are carried out.
     case leaseEndsLate = "lease-ends-late"
     case leaseBeforeRouting = "lease-before-routing"
     case answerBeforeView = "answer-before-view"
@@ -239,7 +239,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case unsentEffectsDropped = "unsent-effects-dropped"
     case unlistedLacksMigration = "unlisted-lacks-migration"
 
-    // Effects before replies.
+    // Writes are stored and replicated before they are acknowledged.
     case repliesBeforeEffects = "replies-before-effects"
     case fullLinkNeverFed = "full-link-never-fed"
     case lastEffectsUnread = "last-effects-unread"
@@ -295,7 +295,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case mergedObjectRemoved = "merged-object-removed"
     case closureConfirmedEarly = "closure-confirmed-early"
 
-    /// Whether this run is to have this bug.
+    /// Whether this bug is switched on in the current simulation.
     @inlinable
     public var isPlanted: Bool {
         #if EMBER_MUTANTS
@@ -306,7 +306,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     }
 
     #if EMBER_MUTANTS
-        /// Set once, by the only thread of the simulator, before a run begins.
+        /// The bug that is switched on, if any. The simulator's only thread sets it once, before a
+        /// simulation begins.
         nonisolated(unsafe) public static var planted: Mutant?
     #endif
 }

@@ -25,6 +25,7 @@ package enum ServiceReply: Hashable, Sendable {
     /// A `NodeAnswer` in its wire form.
     case answer([UInt8])
 
-    /// Both kinds of replies share one stream, so they have the same limit.
+    /// The maximum size of an answer in bytes. It equals the limit for forwarded HTTP replies,
+    /// because both use the same connection.
     package static let answerByteLimit = ForwardedReply.bodyByteLimit
 }

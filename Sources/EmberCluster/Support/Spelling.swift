@@ -3,7 +3,8 @@ extension Sequence<String> {
     ///
     /// Case, dashes and underscores do not count. Of equally close names the first one wins.
     package func closest(to typed: String) -> String? {
-        // The cost is quadratic, and no name is longer.
+        // Skip long input: the comparison takes quadratic time, and no valid name is longer than 64
+        // bytes.
         guard typed.utf8.count <= 64 else { return nil }
         let letters = typed.significantLetters
         let best = map { (name: $0, distance: editDistance(letters, $0.significantLetters)) }

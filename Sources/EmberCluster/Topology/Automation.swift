@@ -4,7 +4,7 @@ public struct AutomationPause: Identifiable, Hashable, Sendable {
     public enum Scope: UInt8, Hashable, Comparable, Sendable, CaseIterable {
         /// No shard gets another primary unless an operator requests it.
         case failover = 0
-        /// The planner starts no step. Those under way go on.
+        /// The autopilot starts no new step. Steps that are under way continue.
         case autopilot = 1
 
         /// The name of the scope in the API's documents and paths.
@@ -65,13 +65,13 @@ public struct SkippedFailover: Identifiable, Hashable, Sendable {
         case noCandidate = 3
     }
 
-    /// Index of its entry; 0 in the entry itself.
+    /// The index of the log entry that recorded this. It is 0 until the entry is applied.
     public var id: Revision = 0
     /// The shard that stays without a working primary.
     public let shard: ShardID
     /// The primary that is lost.
     public let primary: NodeID
-    /// ``Shard/primarySince`` of that primary.
+    /// The revision at which that node became the primary.
     public let primarySince: Revision
     /// What stopped the failover. A repetition with the same reason is recorded once in ten
     /// minutes.
@@ -82,7 +82,8 @@ public struct SkippedFailover: Identifiable, Hashable, Sendable {
     public let candidates: [FailoverCandidate]
     /// When the failover was skipped, in milliseconds since 1970 on the leader's wall clock.
     public let at: Int64
-    /// Whether an operator has seen it. That lifts a block of the shard's failovers.
+    /// Whether an operator has acknowledged this record. That allows automatic failovers again if
+    /// the shard has had too many.
     public var isAcknowledged = false
 
     /// The time in milliseconds after which the same skipped failover is recorded again.
@@ -130,10 +131,11 @@ public enum AutomationChange: Hashable, Sendable {
     /// Reports all members that are down or impaired. Those in `stopped` have shut down without a
     /// sign of a fault. The time is in wall-clock milliseconds since 1970.
     case noteFailures([NodeID], stopped: [NodeID], at: Int64)
-    /// Leases last this long from now on, within the limits ``ClusterSettings/leaseLength`` and
+    /// Sets the length of future leases, within ``ClusterSettings/leaseLength`` and
     /// ``ClusterSettings/leaseLengthMax``.
     case adaptLease(Duration)
-    /// A primary has got the first keys of its shard, or has begun without the former ones.
+    /// A primary reports that its shard has got its first keys, or that it has started without the
+    /// keys that the shard had.
     case reportKeys(KeyOriginReport)
 }
 
@@ -187,7 +189,8 @@ extension ClusterState {
         guard before != (automation, skippedFailovers, failovers, observations, settings) else {
             return .unchanged
         }
-        // Nodes that are not in the Raft group poll for a later revision.
+        // Advance the revision, because nodes outside the Raft group only fetch the state when it
+        // changes.
         revision = index
         return .changed
     }

@@ -7,8 +7,8 @@ public typealias BootEpoch = UInt64
 /// different nonces, one of them runs on a copy of the other's disk. The order by nonce has no
 /// meaning; it only ensures that all nodes compare two processes in the same way.
 public struct Boot: Hashable, Comparable, Sendable {
-    /// The epoch in the upper half, the nonce in the lower half. Gossip has always sent 8 bytes
-    /// here and keeps them in each member's record.
+    /// The epoch in the upper 32 bits and the nonce in the lower, so that both fit the 8 bytes that
+    /// gossip has for them.
     public let rawValue: UInt64
 
     /// No process is known.
@@ -32,7 +32,7 @@ public struct Boot: Hashable, Comparable, Sendable {
     /// Distinguishes processes that started from copies of one disk.
     public var nonce: UInt32 { UInt32(truncatingIfNeeded: rawValue) }
 
-    /// The epoch after this one, with the nonce of the process that takes it.
+    /// Returns the identity of the node's next process: the epoch plus one, with the given nonce.
     public func next(nonce: UInt32) -> Boot { Boot(epoch: epoch + 1, nonce: nonce) }
 
     /// Whether this process cannot be a successor of the other one: it is older, or it runs on a

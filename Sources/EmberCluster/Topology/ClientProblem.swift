@@ -1,8 +1,8 @@
 /// A member that Redis clients cannot use properly, although it does its job in the cluster (see
 /// "Health is what clients experience" in RESPAdapter/DESIGN.md).
 ///
-/// It changes the cluster's health. Unlike an ``Impairment`` it causes no failover, because the
-/// load, or the same certificate, would also be at the successor.
+/// It changes the cluster's health. Unlike an ``Impairment`` it causes no failover, because a new
+/// primary would get the same load, or have the same bad certificate.
 public struct ClientProblem: Identifiable, Hashable, Sendable {
     /// The ways in which a node can fail its clients.
     public struct Symptoms: OptionSet, Hashable, Sendable {

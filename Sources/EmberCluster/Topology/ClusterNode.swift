@@ -32,7 +32,7 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// The machine that it runs on, if its address does not say that; else empty. At most
     /// ``zoneByteLimit`` bytes. The node reports it at each start.
     public var hostLabel = ""
-    /// Whether the node is being retired: the planner moves its data away, and gives it no new
+    /// Whether the node is being retired: the autopilot moves its data away, and gives it no new
     /// work.
     public var isLeaving = false
     /// Whether its operator wants it to vote.
@@ -65,7 +65,8 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// The machine that it runs on: its ``hostLabel``, or else the host that it announces.
     public var host: String { hostLabel.isEmpty ? address.host : hostLabel }
 
-    /// Whether it has a ``hostLabel``, ``sentinelPorts`` or a ``clientAddress``, or is leaving.
+    /// Whether any field is set that is optional in the wire format: ``hostLabel``,
+    /// ``sentinelPorts``, ``clientAddress`` or ``isLeaving``.
     package var hasExtraFields: Bool {
         !hostLabel.isEmpty || isLeaving || sentinelPorts != .closed || clientAddress != .same
     }
@@ -76,7 +77,7 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
         guard clientAddress != .same, address != .none else { return self }
         var port = clientAddress.port ?? address.respPort
         var tlsPort = clientAddress.tlsPort ?? tls?.resp
-        // A node with a single port has it in both fields.
+        // A node that only speaks TLS has its TLS port as `respPort` too.
         if tls?.resp == address.respPort {
             port = clientAddress.tlsPort ?? port
             tlsPort = port
@@ -102,18 +103,20 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
         address.host == host && (address.respPort == port || tls?.resp == port)
     }
 
-    /// A primary of a shard of its own. The shard takes the node's digits as its id.
+    /// Creates the record of a new node that is the primary of its own shard. The shard's id is
+    /// derived from the node's id.
     public static func primary(_ id: NodeID, at address: NodeAddress) -> ClusterNode {
         ClusterNode(id: id, address: address, shard: ShardID(ofFirstPrimary: id))
     }
 }
 
-/// The fields of a ``ClusterNode`` that an operator has set. The node cannot report them again.
+/// The fields of a ``ClusterNode`` that an operator has set. They are saved when the autopilot
+/// removes the node, because the node cannot report them itself when it returns.
 package struct NodePreferences: Hashable, Sendable {
     package var isLeaving = false
     package var promotion = PromotionRule.neutral
     package var voting = VotingPreference.auto
-    /// Empty if the node reports its zone.
+    /// The zone that an operator has set; empty if the node reports its own.
     package var fixedZone = ""
 
     package init() {}

@@ -1,4 +1,4 @@
-/// A row of the table of ``ClusterSettings``.
+/// Describes one field of ``ClusterSettings``: its name, its range, and who may change it.
 ///
 /// The wire format, the checks, the documents of the API, the audit, `CONFIG GET` and the restore
 /// of a backup follow from the rows. They see every value as a number, as the log holds it.
@@ -30,7 +30,7 @@ package struct ClusterSetting: Sendable {
     package let role: AccessRole
     /// The setting's name in `CONFIG GET`; nil if Redis has no such parameter.
     package let redisName: StaticString?
-    /// The lowest level of a cluster that has the setting.
+    /// The feature level (format version) that the cluster needs for this setting.
     package let level: FeatureLevel
     /// Whether a restore takes it over from a backup.
     package let isRestored: Bool
@@ -39,7 +39,7 @@ package struct ClusterSetting: Sendable {
     package let isResettable: Bool
     fileprivate let field: Field
 
-    /// ``all``, in the order of the log.
+    /// All settings, ordered by their tags as in a log entry.
     package static let byTag = all.sorted { $0.tag < $1.tag }
 
     init(
@@ -129,7 +129,7 @@ extension ClusterSettings {
 
 /// The settings that a change names. All others stay as they are.
 public struct SettingsChange: Hashable, Sendable {
-    /// See ``ClusterSettings/parameters``. A nil value removes the parameter.
+    /// The Redis `CONFIG SET` parameters to change, by name. A nil value removes the parameter.
     public var parameters: [String: String?]
     /// The new values, by the tags of their settings.
     private var values: [UInt8: Int64] = [:]
@@ -169,12 +169,13 @@ public struct SettingsChange: Hashable, Sendable {
         ClusterSetting.all.compactMap { setting in self[setting].map { (setting, $0) } }
     }
 
-    /// The lowest level of a cluster that has all settings that it names.
+    /// The feature level (format version) that the cluster needs for all settings in this change.
     var level: FeatureLevel { assignments.map(\.setting.level).max() ?? .oldest }
 
     /// The lowest role that may change all settings and parameters that it names.
     package var requiredRole: AccessRole {
-        // These two can make a cache evict all its keys.
+        // These two parameters need a higher role, because they can make a cache evict all its
+        // keys.
         let evicts = parameters.keys.contains { $0 == "maxmemory" || $0 == "maxmemory-policy" }
         return evicts ? .admin : assignments.map(\.setting.role).max() ?? .operator
     }
@@ -200,7 +201,8 @@ extension ClusterState {
         changed.noteLeases(of: settings, at: index)
         settings = changed
         settings.revision = index
-        // Nodes that are not in the Raft group poll for a later revision.
+        // Advance the revision, because nodes outside the Raft group only fetch the state when it
+        // changes.
         revision = index
         return .changed
     }

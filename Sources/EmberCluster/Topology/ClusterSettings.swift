@@ -1,6 +1,6 @@
 /// The settings of the whole cluster. The log holds them, so all nodes agree.
 ///
-/// A setting is a field here and a row of the table below.
+/// To add a setting, add a field here and an element to `ClusterSetting.all`.
 public struct ClusterSettings: Hashable, Sendable {
     /// When a write is acknowledged to the client (see "Replicas and failover" in
     /// ShardReplication/DESIGN.md).
@@ -82,8 +82,8 @@ public struct ClusterSettings: Hashable, Sendable {
     /// How far back any moment can be restored. Default 7 days. Higher: the location stores more
     /// writes, and one backup for each day.
     public var archiveWindow = Duration.seconds(7 * 86_400)
-    /// The time between two archive segments of a shard that takes writes. Default 1 s. Higher:
-    /// fewer requests to the location, but more writes are lost if a whole shard is lost.
+    /// How often a shard that takes writes uploads them to the archive. Default 1 s. Higher: fewer
+    /// requests to the archive's storage, but more writes are lost if a whole shard is lost.
     public var archiveInterval = ClusterSettings.defaultArchiveInterval
     /// A node is slow while more than 1 % of the requests keep waiting longer than this (see
     /// "Health is what clients experience" in RESPAdapter/DESIGN.md); zero means never. Default 100
@@ -112,7 +112,8 @@ public struct ClusterSettings: Hashable, Sendable {
     /// The defaults of a new cluster.
     public init() {}
 
-    /// ``archiveInterval`` if it is above the default, so that primaries defer their segments.
+    /// ``archiveInterval`` if it is longer than the default, which makes primaries delay their
+    /// uploads; otherwise nil.
     package var longArchiveInterval: Duration? {
         archiveInterval > Self.defaultArchiveInterval ? archiveInterval : nil
     }
@@ -129,7 +130,8 @@ extension ClusterSetting {
         ClusterSetting(1, "durability", .choice(\.durability), role: .operator),
         ClusterSetting(2, "sync_without_replicas", .choice(\.withoutReplicas), role: .operator),
         ClusterSetting(3, "automatic_failover", .flag(\.failsOver), role: .operator),
-        // Replicas report ten times a second, and lag by that much without any fault.
+        // The lower limit allows for replicas that report only ten times a second, and so seem to
+        // lag by that much even when healthy.
         ClusterSetting(
             6, "max_lag_ms", .milliseconds(\.lagMax, 1_000...3_600_000), role: .operator),
         // The lease lengths are not restored from a backup, because they depend on the cluster's
@@ -153,8 +155,9 @@ extension ClusterSetting {
             10, "archive_window_ms", .milliseconds(\.archiveWindow, 1_000...35 * 86_400_000),
             role: .admin,
             isRestored: false, isResettable: false),
-        // A segment ends with a mark, and marks of every millisecond would outrun the clock. The
-        // upper end is half of the delay at which the alert `ArchiveBehind` fires.
+        // Lower limit: each upload ends with a new timestamp, and one per millisecond would run
+        // ahead of the clock. Upper limit: half of the delay at which the alert `ArchiveBehind`
+        // fires.
         ClusterSetting(
             13, "archive_interval_ms", .milliseconds(\.archiveInterval, 2...300_000), role: .admin,
             isRestored: false, isResettable: false),

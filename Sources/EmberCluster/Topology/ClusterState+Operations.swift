@@ -1,7 +1,8 @@
 // An operation of the API is either a job in the log or an automatic failover.
 
 extension ClusterState {
-    /// The jobs, and an ended job for each failover on record that has none. In no order.
+    /// All operations that the API lists, in no particular order: the jobs, plus a synthetic ended
+    /// job for each recorded failover without one.
     package var operations: [Job] { Array(jobs) + failoversWithoutJob }
 
     /// The element of ``operations`` with this id; nil if there is none.
@@ -9,7 +10,8 @@ extension ClusterState {
         jobs[id] ?? failoversWithoutJob.first { $0.id == id }
     }
 
-    /// The key in ``failovers`` or ``skippedFailovers`` of what the operation has decided.
+    /// The key under which this operation's result is stored in ``failovers`` or
+    /// ``skippedFailovers``; nil if it has none.
     package func failoverRevision(of id: JobID) -> Revision? {
         failovers.first { $0.operationID == id }?.id
             ?? skippedFailovers.first { $0.operationID == id }?.id

@@ -7,8 +7,8 @@ public struct ClusterState: Hashable, Sendable {
     public internal(set) var id: ClusterID
     /// Index of the last entry that changed nodes, shards or slots: Redis' `currentEpoch`.
     public internal(set) var revision: Revision = 0
-    /// The cluster's feature level. Nothing above this level is in the log, in snapshots or on the
-    /// bus.
+    /// The cluster's feature level: the newest format version that nodes may use in the log, in
+    /// snapshots and on the bus.
     public internal(set) var featureLevel = FeatureLevel.oldest
     /// All members, primaries and replicas; at most ``nodeLimit``.
     public internal(set) var nodes = OrderedTable<ClusterNode>()
@@ -16,28 +16,30 @@ public struct ClusterState: Hashable, Sendable {
     public internal(set) var shards = OrderedTable<Shard>()
     /// The owner of each slot. ``primary(of:)`` leads from a slot to its node.
     public internal(set) var slots: SlotMap
-    /// The log index from which on the keys of each slot are valid.
+    /// For each slot, the log index at which its shard got it. Keys that a node stored for the slot
+    /// before that are outdated.
     public internal(set) var generations: SlotGenerations
     /// Slots taken from an owner that may still serve them; not yet assignable to another.
     public internal(set) var quarantine: [SlotQuarantine] = []
     /// Nodes that were removed; only an explicit join lets them back in.
     public internal(set) var tombstones = OrderedTable<Tombstone>()
-    /// Admitted nodes that have not arrived yet.
+    /// Nodes that were admitted, but have not yet confirmed that they have joined.
     package internal(set) var arrivals = OrderedTable<Arrival>()
     /// Nonces of finished joins that must not be repeated, oldest first.
     package internal(set) var spentJoins: [UInt64] = []
-    /// How far the founders have come, and the nodes that are joining by themselves.
+    /// The progress of nodes that form or join the cluster without an operator.
     package var formation = Formation()
     /// Running and ended operations, oldest first; see ``runningJobLimit`` and ``endedJobLimit``.
     public internal(set) var jobs = OrderedTable<Job>()
-    /// Set while this cluster of one is on its way into another.
+    /// The promise to join another cluster, during which this single-node cluster serves nothing;
+    /// otherwise nil.
     public internal(set) var seal: ClusterSeal?
     /// The process that acts for each node. Only restarts change it; they do not change the
     /// revision or the hash.
     public internal(set) var processes = OrderedTable<NodeProcess>()
     /// The latest failovers, by the index of their entries.
     public internal(set) var failovers: OrderedTable<FailoverRecord> = OrderedTable()
-    /// Changed by ``ClusterCommand/configure(_:)``.
+    /// The cluster-wide settings. ``ClusterCommand/configure(_:)`` changes them.
     public package(set) var settings = ClusterSettings()
     /// The spec, and the pauses of automation.
     public package(set) var automation = AutomationState()
@@ -46,9 +48,11 @@ public struct ClusterState: Hashable, Sendable {
     /// The estimated data loss of those ``failovers`` that have an estimate. No decision depends on
     /// these values.
     public package(set) var failoverEstimates: OrderedTable<FailoverEstimate> = OrderedTable()
-    /// ``outages``, ``impairments``, ``clockSkews``, ``cutLinks`` and ``clientProblems``.
+    /// The faults that the leader has found in running members, such as ``outages`` and
+    /// ``impairments``.
     var observations = LeaderObservations()
-    /// Slots that are changing hands, by the index of their entries.
+    /// Slots whose commands are paused for the cutover of a migration, by the log index of each
+    /// pause.
     public package(set) var pausedSlots: OrderedTable<SlotPause> = OrderedTable()
     /// The additional state that some kinds of ``jobs`` keep.
     public package(set) var jobRecords = JobRecords()
@@ -86,7 +90,8 @@ public struct ClusterState: Hashable, Sendable {
         generations = SlotGenerations()
     }
 
-    /// Creates a state from a snapshot. Without generations no slot has ever moved.
+    /// Creates a state from a snapshot. If no generations are given, every slot counts as never
+    /// having moved.
     package init(
         id: ClusterID, revision: Revision, featureLevel: FeatureLevel = .oldest,
         nodes: [ClusterNode], shards: [Shard], slots: SlotMap, quarantine: [SlotQuarantine],
@@ -170,7 +175,8 @@ public struct SlotQuarantine: Hashable, Sendable {
     /// Revision of the entry that took the slots away.
     public let revision: Revision
 
-    /// Restores a quarantine. ``ClusterCommand/unassignSlots(_:from:)`` makes new ones.
+    /// Creates the record from stored values, as when decoding a snapshot.
+    /// ``ClusterCommand/unassignSlots(_:from:)`` makes new ones.
     public init(shard: ShardID, slots: SlotSet, revision: Revision) {
         self.shard = shard
         self.slots = slots
@@ -187,14 +193,15 @@ public struct Tombstone: Identifiable, Hashable, Sendable {
     /// The shard that was removed with its primary. Some of its slots may still be quarantined. Nil
     /// for a replica.
     public let shard: ShardID?
-    /// Whether the node may come back as a spare. That holds if the planner, and not an operator,
+    /// Whether the node may come back as a spare. That holds if the autopilot, and not an operator,
     /// has removed it.
     public var mayReturn = false
     /// The operator's settings for the node, which it gets back when it returns. They are the
     /// defaults unless ``mayReturn`` is set.
     package var preferences = NodePreferences()
 
-    /// Restores a tombstone. ``ClusterCommand/removeNode(_:)`` makes new ones.
+    /// Creates the record from stored values, as when decoding a snapshot.
+    /// ``ClusterCommand/removeNode(_:)`` makes new ones.
     public init(id: NodeID, revision: Revision, shard: ShardID? = nil) {
         self.id = id
         self.revision = revision
@@ -213,9 +220,9 @@ package struct UnknownSection: Hashable, Sendable {
     }
 }
 
-/// A cluster of one that has promised to join another (see "Joining" in ClusterEngine/DESIGN.md):
-/// it serves nothing until it is in, or the other side has refused it. Committed in its own log
-/// first, so that a crash keeps the promise.
+/// A single-node cluster's promise to join another cluster (see "Joining" in
+/// ClusterEngine/DESIGN.md). The node serves nothing until it has joined or was refused. The
+/// promise is committed to the node's own log first, so that it survives a crash.
 public struct ClusterSeal: Hashable, Sendable {
     /// The cluster that this one will join.
     public let target: ClusterID

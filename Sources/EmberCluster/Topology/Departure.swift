@@ -7,6 +7,8 @@ package struct Departure: Hashable, Sendable {
     private let state: ClusterState
     private let downShards: Set<ShardID>
 
+    /// Creates the check for this state of the cluster.
+    ///
     /// - Parameter downShards: The shards whose primary does not serve. Their disks may be lost, so
     ///   they do not count as holding keys.
     package init(in state: ClusterState, downShards: Set<ShardID> = []) {
@@ -14,7 +16,8 @@ package struct Departure: Hashable, Sendable {
         self.downShards = downShards
     }
 
-    /// Whether the shard still has a slot's keys of this generation, or has migrated them.
+    /// Whether the keys that the shard had for this slot since log index `generation` still exist:
+    /// in the shard itself, or in a shard that they were migrated to.
     package func isHeld(_ slot: HashSlot, keysOf generation: Revision, of shard: ShardID) -> Bool {
         if state.generations.holder(of: slot) == shard, state.generations[slot] == generation {
             return !downShards.contains(shard)
@@ -22,7 +25,8 @@ package struct Departure: Hashable, Sendable {
         return state.isHeldElsewhere(slot, keysOf: generation, in: shard)
     }
 
-    /// Up to which offset the shard's last primary has the effects of this history.
+    /// The replication offset up to which the shard's latest primary has the writes of the earlier
+    /// primary that `history` identifies.
     ///
     /// Each failover records where its successor went on, so the records lead from the last primary
     /// back to earlier ones. A primary that restarts without a failover leaves no record of what it

@@ -2,7 +2,8 @@
 /// "Replicas and failover" in ShardReplication/DESIGN.md). A primary reports the end of its stream
 /// with each renewal of its lease.
 public struct FailoverEstimate: Identifiable, Hashable, Sendable {
-    /// ``FailoverRecord/id``; 0 in the entry itself.
+    /// The id of the ``FailoverRecord`` that this estimate belongs to. It is 0 until the log entry
+    /// is applied.
     public var id: Revision
     /// The time from the last report, or from the notice of the primary's death, until the failover
     /// began.

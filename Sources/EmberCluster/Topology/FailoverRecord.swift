@@ -4,13 +4,13 @@ public struct Failover: Hashable, Sendable {
     /// The shard that gets a new primary. The entry is refused with
     /// ``ClusterError/unknownShard(_:)`` if this shard is gone.
     public let shard: ShardID
-    /// ``Shard/primarySince`` of the primary that is replaced. If the shard has another one by now,
+    /// The revision at which the old primary got its role. If the shard has another primary by now,
     /// the entry does nothing.
     public let primarySince: Revision
     /// The new primary.
     public let successor: NodeProcess
-    /// The members whose data is complete in the successor's history, ascending. The successor is
-    /// one of them.
+    /// The new in-sync set, in ascending order: the successor, and the members whose data is
+    /// complete and agrees with it.
     public let inSync: [InSyncMember]
     /// The reasons and the candidates, which are copied into the ``FailoverRecord`` for operators.
     public let account: FailoverAccount
@@ -18,7 +18,8 @@ public struct Failover: Hashable, Sendable {
     /// heard from it.
     public var estimate: FailoverEstimate?
 
-    /// Creates the entry without an ``estimate``. The caller must have fenced the old primary.
+    /// Creates the entry without an ``estimate``. The caller must have made sure that the old
+    /// primary no longer serves.
     public init(
         shard: ShardID, primarySince: Revision, successor: NodeProcess, inSync: [InSyncMember],
         account: FailoverAccount
@@ -51,13 +52,14 @@ public struct FailoverAccount: Hashable, Sendable {
         case leaseExpired = 1
         /// The primary came back as another process.
         case restarted = 2
-        /// The primary's process has ended: it has said goodbye, or its death was reported. An
-        /// account stores this as ``leaseExpired`` together with the fence ``Fence/ended``; see
-        /// ``FailoverRecord/cause``.
+        /// The primary's process has ended: it announced its shutdown, or its crash was reported.
+        /// This case is stored as ``leaseExpired`` together with ``Fence/ended``, and
+        /// ``FailoverRecord/cause`` translates it back.
         case processEnded = 3
     }
 
-    /// Why the old primary served nothing any more when the entry was appended.
+    /// How the leader knew that the old primary had stopped serving before it promoted another
+    /// node.
     public enum Fence: UInt8, Hashable, Sendable, CaseIterable {
         /// Its lease had run out.
         case expired = 0
@@ -84,9 +86,11 @@ public struct FailoverAccount: Hashable, Sendable {
     public let beganAt: Int64
     /// The time from ``beganAt`` until the old primary had certainly stopped serving.
     public let fencingMilliseconds: UInt64
-    /// The time from the end of fencing until the successor was chosen, over all attempts.
+    /// The time from when the old primary had certainly stopped serving until the successor was
+    /// chosen, over all attempts.
     public let collectingMilliseconds: UInt64
-    /// Bytes of the old primary's effects that the new one lacks; nil when nobody knows.
+    /// The bytes of the old primary's replication stream that the new one lacks; nil if that is
+    /// unknown.
     public let lostBytes: UInt64?
 
     package static let candidateLimit = Shard.replicaLimit + 1
@@ -119,7 +123,7 @@ public struct FailoverCandidate: Hashable, Sendable {
         case silent = 1
         /// It has never finished its first synchronisation.
         case incomplete = 2
-        /// Its data is of another history than that of the last primary.
+        /// Its data was not replicated from the last primary, so its offset cannot be compared.
         case otherHistory = 3
         /// The log does not list it as in sync.
         case notInSync = 4
@@ -148,12 +152,13 @@ public struct FailoverCandidate: Hashable, Sendable {
     }
 }
 
-/// How far the data of a member goes.
+/// The position of a member in its shard's replication stream.
 ///
-/// Offsets count the bytes of the shard's effects since its first one. They compare within one
-/// history only, because another primary has other effects at the same offsets.
+/// Offsets count the bytes since the shard's first write. They are only comparable for the same
+/// primary, because another primary may have different writes at the same offsets.
 public struct StreamPosition: Hashable, Sendable {
-    /// ``Shard/primarySince`` of the primary whose effects these are.
+    /// Identifies the primary that wrote this part of the stream, by the revision at which it
+    /// became the primary.
     public let history: Revision
     /// The offset in the stream, in bytes. Redis calls it the replication offset.
     public let offset: UInt64
@@ -191,7 +196,8 @@ public struct FailoverRecord: Identifiable, Hashable, Sendable {
         account.cause == .leaseExpired && account.fence == .ended ? .processEnded : account.cause
     }
 
-    /// The end of the last history, where the new primary's begins. Nil if it began without data.
+    /// The position in the old replication stream from which the new primary continued. Nil if it
+    /// began without data.
     public var fork: StreamPosition? { account.candidates.first?.position }
 
     /// Bytes that are certainly lost: the new primary lacks them, and the former one had reported
@@ -204,7 +210,8 @@ public struct FailoverRecord: Identifiable, Hashable, Sendable {
         return former.offset - min(former.offset, fork.offset)
     }
 
-    /// Restores a record. ``ClusterCommand/failOver(_:)`` makes new ones.
+    /// Creates the record from stored values, as when decoding a snapshot.
+    /// ``ClusterCommand/failOver(_:)`` makes new ones.
     public init(
         id: Revision, shard: ShardID, formerPrimary: NodeID, primary: NodeID,
         account: FailoverAccount

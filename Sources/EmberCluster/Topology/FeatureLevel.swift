@@ -28,7 +28,8 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// The levels that this version knows, ascending.
     public static let all = [seventh]
 
-    /// The first of ``all``. No node runs in a cluster below it.
+    /// The oldest level that this version supports. A node refuses to run in a cluster with a lower
+    /// one.
     public static let oldest = seventh
 
     /// The last of ``all``.

@@ -5,7 +5,7 @@
 public struct FoundingAttempt: Hashable, Comparable, Sendable {
     /// The number of the attempt. It is higher than every round that the coordinator has heard of.
     public let round: UInt64
-    /// The coordinator's cluster of one, which the other founders are to join.
+    /// The id of the coordinator's single-node cluster, which the other initial nodes are to join.
     public let cluster: ClusterID
 
     /// Creates an attempt without validating it.
@@ -20,7 +20,8 @@ public struct FoundingAttempt: Hashable, Comparable, Sendable {
     }
 }
 
-/// A blank node that joins by itself, from its first request until it has its role.
+/// A new, empty node that joins without an operator. The record lasts from its first request until
+/// it has its role.
 public struct Newcomer: Identifiable, Hashable, Sendable {
     /// The node's id. The node may not be a member yet.
     public let id: NodeID
@@ -52,9 +53,11 @@ public struct Newcomer: Identifiable, Hashable, Sendable {
 
 /// An entry of the log by which nodes form or join their cluster without an operator.
 public enum FormationStep: Hashable, Sendable {
-    /// This blank founder promises to take part in no attempt earlier than this one.
+    /// Records this node's promise to take part in no earlier attempt to form the cluster, like a
+    /// promise in Paxos.
     case promise(FoundingAttempt)
-    /// Every founder has promised this node's attempt, so they may join it.
+    /// Records that all initial nodes have promised to follow this node's attempt, so they may now
+    /// join its cluster.
     case decide(FoundingAttempt)
     /// Makes one shard of each group, whose first node is the primary, and assigns all slots.
     case layOut([[NodeID]])
@@ -62,9 +65,9 @@ public enum FormationStep: Hashable, Sendable {
     /// chooses ``KeyspaceKind/databases``. A bootstrap does that too. Refused if the cluster has
     /// ever had slots.
     case layOutDatabases([NodeID])
-    /// The node may join, and take the address of its predecessors over.
+    /// Allows the node to join, and to take over its address from dead members that had it.
     case enroll(Newcomer)
-    /// The newcomer has its role.
+    /// Records that a node which joined by itself has got its role, which ends its join.
     case finish(NodeID)
 
     /// The maximum number of founders. Each one polls all others until the cluster is formed.

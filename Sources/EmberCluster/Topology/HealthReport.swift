@@ -27,12 +27,12 @@ package struct HealthReport: Hashable, Sendable {
     package var starvedShare = 0
     /// The packet loss on the measured links; at most ``linkLimit`` of them.
     package var links: [Link] = []
-    /// The share in which a replica's link to its primary made no progress.
+    /// The percentage of the time in which replication from the node's primary made no progress.
     package var stalledShare = 0
     /// Whether the replica's primary refuses it, because the replica has keys that the primary has
     /// lost.
     package var hasPrimaryLostKeys = false
-    /// ``Shard/primarySince`` of the replica's primary; 0 if the node is no replica.
+    /// The revision at which the replica's primary got its role; 0 if the node is not a replica.
     package var primarySince: Revision = 0
     /// Members that the node reaches only through another one; at most ``cutPeerLimit``.
     package var cutPeers: [NodeID] = []
@@ -46,8 +46,9 @@ package struct HealthReport: Hashable, Sendable {
 
     package init() {}
 
-    /// The value of ``Impairment/measured``. For packet loss it is that of the best link, because
-    /// the loss on a worse one may be the fault of its other end.
+    /// The node's measurement for this kind of fault, in the unit of ``Impairment/measured``. For
+    /// packet loss it is that of the best link, because the loss on a worse link may be the fault
+    /// of the peer.
     package subscript(cause: Impairment.Cause) -> Int {
         switch cause {
         case .primaryLostKeys: hasPrimaryLostKeys ? 100 : 0

@@ -1,4 +1,5 @@
-/// One primary's part of a shard's stream. Offsets compare within a history.
+/// Identifies the part of a shard's replication stream that one primary wrote, like a replication
+/// ID in Redis. Offsets are only comparable within one history.
 package struct History: Hashable, Sendable {
     package let shard: ShardID
     /// Revision at which the shard got this primary.
@@ -25,8 +26,8 @@ package struct History: Hashable, Sendable {
     }
 }
 
-/// A position in a shard's stream: a store there has the effects of the history up to the offset,
-/// and those of the histories before it.
+/// A position in a shard's replication stream. A node at this position has the writes of this
+/// primary up to the offset, and those that it inherited from earlier primaries.
 package struct HistoryPosition: Hashable, Sendable {
     package let history: History
     package let offset: UInt64

@@ -5,7 +5,8 @@ public struct Impairment: Identifiable, Hashable, Sendable {
     /// The kind of fault. The raw values are in the log.
     public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
         /// It is a replica with keys that its primary has lost, so the primary refuses it. This
-        /// cause comes first, because any other one would let the autopilot replace the replica.
+        /// cause takes precedence, because with any other cause the autopilot would replace the
+        /// replica, which may have the only copy.
         case primaryLostKeys = 6
         /// Its disk has no room for keys.
         case diskFull = 0
@@ -53,7 +54,8 @@ public struct Impairment: Identifiable, Hashable, Sendable {
     public let cause: Cause
     /// When the leader noticed the fault, in milliseconds since 1970 on its wall clock.
     public let noticedAt: Int64
-    /// Whether the other nodes are not clearly better off, so that moving its work would not help.
+    /// Whether other nodes suffer about as much from this fault, so that moving this node's work to
+    /// them would not help.
     public var isWidespread = false
     /// The member's measurement when the leader noticed the cause: milliseconds for an overdue
     /// fsync, percent of the round trips for packet loss, and otherwise percent of the time.
@@ -61,7 +63,8 @@ public struct Impairment: Identifiable, Hashable, Sendable {
     /// The other ends of the links that lose packets, or the primary that a replica cannot follow.
     public var peers: [NodeID] = []
 
-    /// The cause and the measured value, as the rest of a clause that begins with the node.
+    /// Describes the fault and its measured value for a message. The text follows the node's name
+    /// in a sentence.
     package var evidence: String {
         let others = peers.map { "node \($0.short)" }.joined(separator: ", ")
         let detail =

@@ -1,15 +1,16 @@
 // A primary that restarts without its data looks like one that never had any, and no other node
 // may be left that knows better. So the log remembers which shards have had keys.
 
-/// A primary's report on the origin of its data.
+/// A primary's report of whether it has keys, and since when its data exists. It lets the cluster
+/// detect that a shard has restarted empty.
 public struct KeyOriginReport: Hashable, Sendable {
     /// The shard of the primary.
     public let shard: ShardID
-    /// ``Shard/primarySince`` of the primary. If the shard has another one by now, the report is
-    /// ignored.
+    /// The revision at which the reporting node became the primary. If the shard has another
+    /// primary by now, the report is ignored.
     public let primarySince: Revision
-    /// ``Shard/primarySince`` of the primary that began this data with an empty store; 0 if the
-    /// data is older than the shard. Failovers and restarts that keep the data do not change it.
+    /// The revision at which a primary started this data set from an empty store; 0 if the data is
+    /// older than the shard. Failovers and restarts that keep the data do not change it.
     public let origin: Revision
     /// Whether the store has keys now.
     public let hasKeys: Bool
@@ -31,7 +32,7 @@ public struct KeyOriginReport: Hashable, Sendable {
 /// Records that a shard has had keys.
 package struct KeyOrigin: Identifiable, Hashable, Sendable {
     package let id: ShardID
-    /// See ``KeyOriginReport/origin``.
+    /// The revision at which a primary started the shard's data set from an empty store.
     package let origin: Revision
 
     package init(of shard: ShardID, _ origin: Revision) {
@@ -42,7 +43,8 @@ package struct KeyOrigin: Identifiable, Hashable, Sendable {
 
 /// Records that a shard which had keys got a primary without them.
 package struct EmptyRestart: Identifiable, Hashable, Sendable {
-    /// The origin of the new data. It is also the id of the failover, if there was one.
+    /// The revision at which the empty primary took over. It is also the id of the failover, if
+    /// there was one.
     package let id: Revision
     package let shard: ShardID
     /// The slots that the shard had.
@@ -73,7 +75,8 @@ extension ClusterState {
     /// The primaries that began without the keys of their shard, oldest first.
     package var emptyRestarts: OrderedTable<EmptyRestart> { automation.keyOrigins.emptyRestarts }
 
-    /// The origins as they would be after the report. A primary reports only what changes them.
+    /// Returns the records of which shards have had keys, as they would be after the report. A
+    /// primary sends a report only if it changes them.
     package func keyOrigins(after report: KeyOriginReport) -> KeyOrigins {
         var origins = automation.keyOrigins
         guard shards[report.shard]?.primarySince == report.primarySince else { return origins }
@@ -95,8 +98,9 @@ extension ClusterState {
     mutating func note(_ report: KeyOriginReport, _ index: Revision) -> ApplyOutcome {
         var origins = keyOrigins(after: report)
         guard origins != automation.keyOrigins else { return .unchanged }
-        // Every node must hear of a loss. The first key of a shard must not move the revision, or
-        // a client's write would make an operator's `If-Match` fail.
+        // Advance the revision only for a loss of keys, which every node must learn of. If a
+        // shard's first key advanced it too, a client's write could make an operator's `If-Match`
+        // fail.
         if origins.emptyRestarts != emptyRestarts { revision = index }
         origins.shards.removeAll { shards[$0.id] == nil }
         automation.keyOrigins = origins

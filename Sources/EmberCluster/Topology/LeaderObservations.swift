@@ -39,7 +39,7 @@ extension ClusterState {
         set { observations.clientProblems = newValue }
     }
 
-    /// Whether any of the lists besides ``outages`` has an entry.
+    /// Whether any impairment, wrong clock, cut link or client problem is on record.
     package var hasDiagnoses: Bool {
         !impairments.isEmpty || !clockSkews.isEmpty || !cutLinks.isEmpty || !clientProblems.isEmpty
     }

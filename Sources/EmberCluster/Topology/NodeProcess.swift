@@ -6,8 +6,8 @@ public struct NodeProcess: Identifiable, Hashable, Sendable {
     public let id: NodeID
     /// Which start of the node this is.
     public let boot: Boot
-    /// The kernel and the data directory of the process. They let a later process at the same place
-    /// prove that this one has ended.
+    /// Identifies the kernel and the data directory of the process. A later process that locks the
+    /// same directory on the same kernel proves that this one has ended.
     public let place: BootPlace
 
     /// Names a process for ``ClusterCommand/admitProcess(_:after:)``.

@@ -7,7 +7,8 @@
 public struct OpenSlot: Identifiable, Hashable, Sendable {
     /// The slot. It can be open for only one pair of shards at a time.
     public let slot: HashSlot
-    /// Index of the entry that opened the slot. Keys at the target have it as their generation.
+    /// The index of the log entry that began this migration. The target stores it with the keys
+    /// that it receives, to distinguish them from older keys of the slot.
     public let opening: Revision
     /// A migration of this slot alone. It runs until the slot closes.
     public let job: JobID
@@ -23,7 +24,8 @@ public struct OpenSlot: Identifiable, Hashable, Sendable {
     /// Same as ``slot``.
     public var id: HashSlot { slot }
 
-    /// Restores an open slot. ``ClusterCommand/openSlot(_:)`` makes new ones.
+    /// Creates the record from stored values, as when decoding a snapshot.
+    /// ``ClusterCommand/openSlot(_:)`` makes new ones.
     public init(
         _ slot: HashSlot, opening: Revision, job: JobID, from source: ShardID, to target: ShardID,
         isReturning: Bool = false
@@ -40,7 +42,7 @@ public struct OpenSlot: Identifiable, Hashable, Sendable {
     public func involves(_ shard: ShardID?) -> Bool { shard == source || shard == target }
 }
 
-/// The end of an open slot.
+/// The log entry that ends a key-by-key migration of a slot.
 public struct SlotClosing: Hashable, Sendable {
     /// Who has the keys in the end. It decides the status of the slot's job.
     public enum Outcome: Hashable, Sendable {
@@ -59,7 +61,8 @@ public struct SlotClosing: Hashable, Sendable {
     /// The slot to close. The entry is refused with ``ClusterError/notReady(_:)`` unless this slot
     /// is open.
     public let slot: HashSlot
-    /// The ``OpenSlot/opening`` of the slot, so that a late entry cannot close a later migration.
+    /// The log index at which the migration began, so that a delayed entry cannot end a later
+    /// migration of the same slot.
     public let opening: Revision
     /// How the migration ends. ``Outcome/returned(sourceSince:)`` needs a returning slot;
     /// ``Outcome/moved(sourceSince:)`` needs one that is not.

@@ -1,8 +1,8 @@
 /// Records with a unique, ordered id, kept sorted by it.
 ///
 /// Use it instead of a dictionary wherever the order of iteration is visible: in replies, in hashes
-/// of the state, in a machine's actions. Lookup O(log n); insertion O(n), which suits tables of
-/// some thousands.
+/// of the state, in the output of a state machine. Lookup O(log n); insertion O(n), which suits
+/// tables of some thousands.
 public struct OrderedTable<Element: Identifiable & Sendable>: Sendable
 where Element.ID: Comparable & Sendable {
     /// The elements in ascending order of their ids, each id once.
@@ -95,8 +95,8 @@ extension OrderedTable where Element.ID == String {
 }
 
 extension String {
-    /// Whether the bytes are equal. `==` also takes the Kelvin sign for a `K`, so it cannot compare
-    /// identities.
+    /// Whether the strings have the same bytes. Use it for names, because `==` treats Unicode
+    /// equivalents as equal, such as the Kelvin sign and `K`.
     package func hasSameBytes(as other: String) -> Bool { utf8.elementsEqual(other.utf8) }
 }
 

@@ -22,8 +22,8 @@ public struct Outage: Identifiable, Hashable, Sendable {
 
     /// The shard. It has at most one outage.
     public let id: ShardID
-    /// ``Shard/primarySince`` of the affected primary. The outage does not carry over to its
-    /// successor.
+    /// The revision at which the affected node became the primary. The outage does not carry over
+    /// to its successor.
     public let primarySince: Revision
     /// What clients experience. A later report may replace it.
     public let kind: Kind

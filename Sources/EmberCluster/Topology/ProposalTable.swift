@@ -24,7 +24,8 @@ package struct ProposalTable: Hashable, Sendable {
         package let id: ProposalClient
         package fileprivate(set) var answeredBelow: UInt64
         package fileprivate(set) var lastUse: Revision
-        /// Ascending by sequence; may still hold some that are answered.
+        /// The outcomes of the client's changes, by ascending sequence number. Some may already
+        /// have been answered, and await removal.
         package fileprivate(set) var records: [Record]
 
         package init(

@@ -24,7 +24,7 @@ public struct Shard: Identifiable, Hashable, Sendable {
     /// The node that takes writes. It is not in ``replicas``.
     public var primary: NodeID
     /// Revision at which the present primary and its process were set (see "Shards, epochs, slots"
-    /// in EmberCluster/DESIGN.md). Leases name it.
+    /// in EmberCluster/DESIGN.md). A lease includes it, so that it is only valid for that process.
     public var primarySince: Revision
     /// The shard's replicas, in ascending order.
     public var replicas: [NodeID]
@@ -55,7 +55,7 @@ public struct Shard: Identifiable, Hashable, Sendable {
         self.revision = revision
     }
 
-    /// Records a new process of the primary, which begins a new history.
+    /// Records that a new process is the shard's primary from this log index on.
     mutating func setPrimary(boot: Boot, at index: Revision) {
         primarySince = index
         inSync.removeAll { $0.node == primary }
@@ -71,8 +71,8 @@ public struct InSyncMember: Hashable, Comparable, Sendable {
     /// The process that has the data; ``Boot/none`` until the log names a process for the node.
     public let boot: Boot
 
-    /// Names a process. After a restart the node is not in sync until it is listed with its new
-    /// boot.
+    /// Creates the entry for one process of a node. After a restart, the node is not in sync until
+    /// its new process is listed.
     public init(node: NodeID, boot: Boot) {
         self.node = node
         self.boot = boot
@@ -92,8 +92,9 @@ extension ShardID {
         self.init(high: mixer.next(), middle: index, low: cluster.low)
     }
 
-    /// The id of a shard that is made without a join; see ``ClusterCommand/addNode(_:)``. A node
-    /// that comes back gets the same one, which is wrong if the shard has another primary by then.
+    /// Derives a shard id from the id of its first primary, for hand-built states; see
+    /// ``ClusterCommand/addNode(_:)``. Real joins do not use it, because a node that rejoins would
+    /// get the id of its former shard, which may still exist.
     public init(ofFirstPrimary node: NodeID) {
         self.init(high: ~node.high, middle: node.middle, low: node.low)
     }

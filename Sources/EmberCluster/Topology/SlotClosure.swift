@@ -8,8 +8,8 @@
 /// forgotten. No slot is in two closures.
 ///
 /// A job closes slots with ``ClusterState/closeSlots(_:to:by:at:)``, and waits for ``isInForce``
-/// before it relies on that. Its own writes pass the gate if they name the job, as
-/// `ServingGate.Request.author` does.
+/// before it relies on that. The job's own writes are still allowed if they name the job in
+/// `ServingGate.Request.author`.
 package struct SlotClosure: Identifiable, Hashable, Sendable {
     /// The commands that are refused. The raw values are in the log.
     package enum Mode: UInt8, Hashable, Sendable, CaseIterable {
@@ -24,9 +24,9 @@ package struct SlotClosure: Identifiable, Hashable, Sendable {
     package let mode: Mode
     /// The index of the entry that has closed the slots.
     package let revision: Revision
-    /// Whether no primary executes a refused command in these slots any more. The leader sets it
-    /// when every I/O thread of each primary has seen ``revision``, or its lease has ended. A
-    /// thread takes a new topology only between two commands, so earlier writes have finished by
+    /// Whether all primaries are known to enforce the closure. The leader sets it when every I/O
+    /// thread of each primary has seen ``revision``, or the primary's lease has ended. A thread
+    /// switches to a new topology only between two commands, so earlier writes have finished by
     /// then.
     package var isInForce = false
 
@@ -44,7 +44,8 @@ package struct SlotClosure: Identifiable, Hashable, Sendable {
 /// A change of closed slots that no job makes; see ``ClusterCommand/changeClosure(_:)``.
 public struct ClosureChange: Hashable, Sendable {
     package enum Step: Hashable, Sendable {
-        /// The leader sets ``SlotClosure/isInForce``, unless the job has closed slots again since.
+        /// Records that all primaries now refuse clients in the job's closed slots. Ignored if the
+        /// job has closed more slots since `revision`.
         case confirm(JobID, revision: Revision)
         /// An admin opens those of the slots that are closed. Refused if a running job has closed
         /// one of them, or if one was closed after the revision that the admin has seen.
@@ -63,10 +64,10 @@ extension ClusterState {
         set { automation.closures = newValue }
     }
 
-    /// The slots of all closures.
+    /// All slots that operations have closed to clients.
     package var closedSlots: SlotSet { closures.reduce(SlotSet()) { $0.union($1.slots) } }
 
-    /// The closures that have some of these slots.
+    /// The records of the jobs that have closed any of these slots to clients.
     package func closures(of slots: SlotSet) -> [SlotClosure] {
         closures.filter { !$0.slots.intersection(slots).isEmpty }
     }
@@ -74,8 +75,8 @@ extension ClusterState {
     /// Whether the job has closed slots, and must still wait for ``SlotClosure/isInForce``.
     package func isClosingSlots(_ job: JobID) -> Bool { closures[job]?.isInForce == false }
 
-    /// Why these slots can be neither taken over nor opened: a running job keeps some of them
-    /// closed. A job asks this in ``JobRequest/refusal(in:)``.
+    /// Returns an error if a running job keeps some of these slots closed to clients. No other job
+    /// may then take them over, and nobody may reopen them.
     package func refusal(ofTakingOver slots: SlotSet) -> ClusterError? {
         closures(of: slots).first { jobs[$0.id]?.status == .running }.map { .conflictingJob($0.id) }
     }
@@ -97,7 +98,8 @@ extension ClusterState {
         return .slotsClosed(by: closure.id, message)
     }
 
-    /// Closed slots for a message, in the words of the cluster's keyspace.
+    /// Names the closed slots for a message: as slots, or as databases if the cluster has numbered
+    /// databases.
     package func name(of closed: SlotSet) -> String {
         let noun = hasDatabases ? "database" : "slot"
         if closed == .all { return "all \(noun)s" }
@@ -119,7 +121,8 @@ extension ClusterState {
         let all = closed.union(closures[job]?.slots ?? SlotSet())
         removeFromClosures(all, index)
         closures[job] = SlotClosure(all, to: mode, by: job, at: index)
-        // A primary gets no further lease until it has applied the revision of its shard.
+        // Advance each shard's revision. Its primary gets no new lease until it has applied that
+        // revision, so it either learns that the slots are closed or stops serving.
         for shard in shardsServing(all) { shards[shard]?.revision = index }
     }
 
@@ -152,7 +155,8 @@ extension ClusterState {
                 return .unchanged
             }
             closures.update(job) { $0.isInForce = true }
-            // Nodes that are not in the Raft group poll for a later revision.
+            // Advance the revision, because nodes outside the Raft group only fetch the state when
+            // it changes.
             revision = index
         case .reopen(let slots, let seen):
             guard let latest = closures(of: slots).map(\.revision).max() else { return .unchanged }
@@ -175,7 +179,8 @@ extension ClusterState {
 }
 
 extension ClusterError {
-    /// The slots that this job has closed are in the way.
+    /// Returns the error for a request that is blocked because this job has closed slots to
+    /// clients.
     package static func slotsClosed(by job: JobID, _ message: String) -> ClusterError {
         .blocked([Blocker(code: .slotsClosed, subject: "operation:\(job)", message: message)])
     }

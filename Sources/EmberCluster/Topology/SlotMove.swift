@@ -24,15 +24,18 @@ public struct SlotMove: Hashable, Sendable {
 /// A pause ends by itself when it cannot lead to a move any more: its job has ended or must wait,
 /// or one of its shards has another primary.
 public struct SlotPause: Identifiable, Hashable, Sendable {
-    /// Index of its entry; 0 in the entry itself. The keys get it as their generation.
+    /// The index of the log entry that paused the slots; 0 until that entry is applied. The moved
+    /// keys are stamped with this index at the target.
     public var id: Revision = 0
     /// The running migration.
     public let job: JobID
     /// The paused slots: a part of one move of the job's plan.
     public let move: SlotMove
-    /// ``Shard/primarySince`` of the primary that has the keys.
+    /// The revision at which the source's primary got its role. The pause ends if that primary
+    /// changes.
     public let sourceSince: Revision
-    /// ``Shard/primarySince`` of the primary that gets them.
+    /// The revision at which the target's primary got its role. The pause ends if that primary
+    /// changes.
     public let targetSince: Revision
     /// Keys in the slots when the source asked for the pause. It is added to
     /// ``MigrationRecord/movedKeyCount``.

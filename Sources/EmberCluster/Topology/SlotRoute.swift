@@ -67,14 +67,15 @@ extension ClusterState {
         switch verdict {
         case .serve: return .serve
         case .moved: return .moved(to: owner.address)
-        // While the keys return, the target serves nothing and would send the client back.
+        // While a cancelled migration moves the keys back, the target would only redirect the
+        // client here again. So answer `TRYAGAIN` instead of `ASK`.
         case .ask: return open.isReturning ? .tryAgain : .ask(target.address)
         case .mixed, .wait, .stalled: return .tryAgain
         }
     }
 }
 
-/// What a primary does with a request for keys of an open slot.
+/// What a primary does with a request for keys of a slot that is being migrated key by key.
 package enum OpenSlotVerdict: Hashable, Sendable {
     case serve
     /// `ASK`: the source has none of the keys.

@@ -9,8 +9,9 @@ package struct Timeline: Hashable, Sendable {
     package let number: UInt64
     /// A random id; 0 only in ``original``.
     package let id: UInt64
-    /// The timelines that this one replaces. The first is the one whose log it continues. The
-    /// others are older ones, and attempts that some survivor had promised.
+    /// The ids of the timelines that this one replaces. The first is the one whose log it
+    /// continues. The others are older timelines, and unfinished recovery attempts that a surviving
+    /// node had agreed to.
     package let ancestors: [UInt64]
 
     package static let original = Timeline(number: 0, id: 0, ancestors: [])
@@ -24,10 +25,10 @@ package struct Timeline: Hashable, Sendable {
         self.ancestors = ancestors
     }
 
-    /// A new attempt to recover.
+    /// Creates the timeline for a new attempt to recover a lost quorum.
     ///
-    /// - Parameter attempts: Those that survivors have promised before. A node that has carried one
-    ///   of them out and died may return, and must then follow this timeline.
+    /// - Parameter attempts: Earlier recovery attempts that surviving nodes had agreed to. A node
+    ///   that completed one of them and then died may return, and must then follow this timeline.
     package init(after parent: Timeline, replacing attempts: [Timeline], id: UInt64) {
         let known = [parent] + attempts
         var seen: Set<UInt64> = []
@@ -48,17 +49,18 @@ package struct Timeline: Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// The timeline of this state. No log entry changes it; only the forced snapshot of a quorum
-    /// recovery does.
+    /// Identifies the branch of the Raft log that this state belongs to. No log entry changes it;
+    /// only the recovery of a lost quorum does.
     package var timeline: Timeline {
         get { automation.timeline }
         set { automation.timeline = newValue }
     }
 
-    /// Prepares the state for a leader that no majority has elected, so that entries may be lost.
+    /// Adjusts the state for the recovery of a lost quorum, in which committed log entries may have
+    /// been lost with the missing voters.
     ///
     /// - Parameters:
-    ///   - index: The log index of the forced snapshot.
+    ///   - index: The log index of the snapshot from which the survivors restart.
     ///   - lost: The nodes that may have applied such entries, and may return without a restart.
     package mutating func assumeLostEntries(before index: Revision, on lost: [NodeID] = []) {
         revision = index
