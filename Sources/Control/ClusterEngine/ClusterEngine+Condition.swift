@@ -29,14 +29,14 @@ extension ClusterEngine {
 
     // MARK: Threads
 
-    /// The threads that must get a probe now. Each one answers with ``threadAnswered(_:)`` when it
-    /// has done the work that was before the probe.
+    /// Returns the threads that are due for a liveness probe. Each thread answers with
+    /// ``threadAnswered(_:)`` once it has finished the work that was queued before the probe.
     package mutating func takeThreadProbes(at now: Instant) -> [WatchedThread] {
         dataPath.takeProbes(at: now)
     }
 
-    /// Records that a thread has answered its probe. No turn needs to follow, because the next tick
-    /// evaluates the answer.
+    /// Records that a thread has answered its liveness probe. The caller need not call
+    /// ``takeActions()`` afterwards, because the next tick evaluates the answer.
     package mutating func threadAnswered(_ thread: WatchedThread) { dataPath.answered(by: thread) }
 
     /// Samples the progress of the watched threads. Call this before each tick. It calls `read`

@@ -29,8 +29,8 @@ extension ClusterEngine {
         for change in batch.roleChanges { observe(change, at: now) }
         for request in batch.snapshotRequests { sendSnapshot(for: request) }
         for member in batch.forgetfulPeers { reportForgetful(member) }
-        // The periodic tasks publish the rest, at most 300 ms later: contact times, and the last
-        // index.
+        // Publish the status at once only for these changes. Contact times and the last log index
+        // can wait for the periodic tasks, at most 300 ms.
         if !batch.committed.isEmpty || !batch.roleChanges.isEmpty || batch.installedSnapshot != nil
         {
             outbox.invalidateView()
@@ -50,8 +50,8 @@ extension ClusterEngine {
             .raft(from: local.raftID, to: member, envelope.message), to: address(of: member))
     }
 
-    /// A round of heartbeats has confirmed leadership for a read or for lease requests, or this
-    /// node has lost it.
+    /// Handles the result of a Raft leadership check (ReadIndex), which either a read or a batch of
+    /// lease requests was waiting for.
     private mutating func readEnded(_ outcome: ReadOutcome, at now: Instant) {
         switch outcome {
         case .ready(let token, _) where granter.round == token,
@@ -71,7 +71,8 @@ extension ClusterEngine {
         switch entry.payload {
         case .noOp:
             stateMachine.advance(to: entry, time: time)
-            // A new leader knows the whole log now. Shards without a primary wait for it.
+            // With its no-op entry applied, a new leader is up to date. Run its periodic tasks at
+            // once, because a shard may be waiting for a failover.
             if raft.isLeader { clock.wake(at: now) }
         case .configuration(let configuration):
             stateMachine.advance(to: entry, time: time)
@@ -173,8 +174,8 @@ extension ClusterEngine {
                 configuration.outgoingVoters.filter { !configuration.voters.contains($0) }))
     }
 
-    /// Passes the applied topology on to the other machines. Gossip then probes the members that
-    /// the log lists, and announces this node's revision.
+    /// Passes the applied topology on to the engine's other components. Gossip then probes the
+    /// members that the log lists, and announces this node's revision.
     mutating func shareMembership(at now: Instant) {
         // The members do not list a removed node, so it would suspect all of them.
         let listed = isRejoining ? [] : Array(state.nodes)
@@ -278,7 +279,8 @@ extension ClusterEngine {
     }
 
     mutating func saveSnapshot() {
-        // A snapshot that was received is ahead of the state until it is durable.
+        // Save nothing while a snapshot from the leader is being written: until it is installed,
+        // the applied state is older than that snapshot.
         guard !stateMachine.snapshots.isSaving, raft.snapshotPoint.index <= applied,
             let point = raft.snapshotPoint(at: applied)
         else { return }
@@ -290,7 +292,8 @@ extension ClusterEngine {
                 SnapshotToInstall(point: point, bytes: state.wireBytes), dropThrough: dropThrough))
     }
 
-    /// A snapshot is durable, and the log is gone through `dropThrough`.
+    /// Reports that a snapshot is on disk, and that the log entries up to and including
+    /// `dropThrough` have been deleted.
     package mutating func snapshotSaved(
         _ point: SnapshotPoint, dropThrough: LogIndex, at now: Instant
     ) {

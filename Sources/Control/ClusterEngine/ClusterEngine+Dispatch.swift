@@ -26,13 +26,15 @@ extension ClusterEngine {
                 return dispatchOfRejoining(message, from: peer, at: now)
             }
             if Mutant.tombstoneNotSent.isPlanted { return }
-            // The notice may reach another member that has taken over the address. Cap the revision
-            // at that member's admission (its Raft id), so that it ignores the notice.
+            // Notify the sender that it was removed. If a new member has taken over its address,
+            // the notice may reach that member instead. Cap the revision at that member's admission
+            // (its Raft id), so that it ignores the notice.
             let successor = state.holder(of: peer.address, but: peer.node)
             let revision = min(removal, successor?.raftID ?? removal)
             return outbox.send(.removed(revision), to: peer.address)
         }
-        // A founder polls itself too, to find its position in the list.
+        // While a cluster forms, a node polls every address in the list of founders, including its
+        // own, to find out which entry it is. So these messages may come from itself.
         if message.isOfForming { return dispatchForeign(message, from: peer, at: now) }
         // The sender of `findClone` may run on a copied disk, so its address is not recorded.
         if isSilent || peer.node == local.id || message.seeksClone {
@@ -189,7 +191,8 @@ extension BusMessage {
         if case .request(_, .findClone) = self { true } else { false }
     }
 
-    /// Whether a message of this kind usually causes no action, so that the turn may be skipped.
+    /// Whether a message of this kind usually needs no reaction, so that the caller may not have to
+    /// call ``ClusterEngine/takeActions()`` after it.
     var isOftenIdle: Bool {
         switch self {
         case .raft(_, _, let message):

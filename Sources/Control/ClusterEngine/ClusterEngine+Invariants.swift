@@ -1,11 +1,13 @@
-// These rules always hold between two turns. The simulator and the tests check them regularly.
+// Invariants that hold whenever the engine has finished processing a batch of inputs. The simulator
+// and the tests check them regularly.
 
 import EmberCluster
 import GossipProtocol
 import RaftConsensus
 
 extension ClusterEngine {
-    /// Stops the process if a machine contradicts itself, or two machines each other.
+    /// Traps if one of the engine's components is inconsistent in itself, or with another
+    /// component.
     package func checkInvariants() {
         raft.checkInvariants()
         gossip.checkInvariants()
@@ -81,7 +83,8 @@ extension ClusterState {
         }
     }
 
-    /// Checks that the move of each paused or open slot can still complete.
+    /// Checks that the migration can still complete for each slot that is paused for a cutover, or
+    /// open (in the MIGRATING state of Redis).
     private func checkPauses() {
         var paused = SlotSet()
         for pause in pausedSlots {

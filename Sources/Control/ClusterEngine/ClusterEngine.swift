@@ -7,9 +7,9 @@ package import GossipProtocol
 package import RaftConsensus
 package import WireCodec
 
-/// The control plane of one node. The engine passes inputs to its machines, and collects what they
-/// return in one batch of actions. Each machine owns its state, and none of them knows another one.
-/// The extensions connect them.
+/// The control plane of one node. The engine passes inputs to its components (Raft, gossip, leases
+/// and others), and collects what they return in one batch of actions. Each component is a state
+/// machine that knows no other one. The extensions of this type connect them.
 ///
 /// Invariants (`checkInvariants()`): `state` is the result of all entries up to `applied`; every
 /// call gets one answer; nothing is sent for a cluster other than `local.cluster`, except to join
@@ -159,8 +159,9 @@ package struct ClusterEngine: Sendable {
         clock.markDirty(at: now)
     }
 
-    /// - Returns: Whether a turn must follow. Most messages to a leader need none: they are replies
-    ///   to heartbeats, or lease requests that can wait for the next heartbeat.
+    /// - Returns: Whether the caller must call ``takeActions()`` next. Most messages to a leader do
+    ///   not need that: they are replies to heartbeats, or lease requests that can wait for the
+    ///   next heartbeat.
     @discardableResult
     package mutating func receive(
         _ message: BusMessage, from peer: PeerIdentity, at now: Instant
@@ -202,7 +203,7 @@ package struct ClusterEngine: Sendable {
         clock.markDirty(at: now)
     }
 
-    /// The disk of the log has no room for more, or has room again.
+    /// Reports that the disk that holds the Raft log is full, or has free space again.
     package mutating func storage(isFull: Bool, at now: Instant) {
         guard !local.isAdopting else { return }
         raft.storage(isFull: isFull, at: now)
@@ -222,7 +223,7 @@ package struct ClusterEngine: Sendable {
         clock.markDirty(at: now)
     }
 
-    /// The stream to an address broke, or could not be opened.
+    /// Reports that the bus connection to an address broke, or could not be opened.
     package mutating func unreachable(
         _ address: NodeAddress, _ failure: ReachFailure = .closed, at now: Instant
     ) {
@@ -243,9 +244,9 @@ package struct ClusterEngine: Sendable {
 
     /// Reports the topology version that the slowest I/O thread of this node uses.
     ///
-    /// Slots that were taken from this node become free, and closed slots count as closed, only
-    /// when every thread has seen the change. So the node renews its lease early, which reports the
-    /// progress to the leader.
+    /// A removal of slots from this node, or a block on client access to slots, is complete only
+    /// when every I/O thread has seen it. So if such a change was pending, the node renews its
+    /// lease early, because the lease request reports this progress to the leader.
     package mutating func threadsUse(_ version: TopologyVersion, at now: Instant) {
         let before = seenRevision
         dataPath.threadsUse(version)
@@ -260,7 +261,7 @@ package struct ClusterEngine: Sendable {
     /// Reports the current offset of the replication stream of this node's shard, in bytes.
     package mutating func streamCame(to offset: UInt64) { dataPath.streamCame(to: offset) }
 
-    /// The revision that every I/O thread of this node has seen.
+    /// The latest revision of the cluster state that every I/O thread of this node has seen.
     var seenRevision: Revision { dataPath.seenRevision(of: state, applied: applied.rawValue) }
 
     /// Begins a clean shutdown. The node announces that it leaves, so that the others need not
@@ -302,11 +303,11 @@ package struct ClusterEngine: Sendable {
 
     // MARK: Steps
 
-    /// Folds the machines' actions into one batch until none is left.
+    /// Collects the actions of gossip, pending calls and Raft in the outbox, until none is left.
     private mutating func runUntilIdle(at now: Instant) {
         repeat {
-            // The machines of the old cluster may still want to write. That would end up in the log
-            // of the new cluster.
+            // Stop if this node is switching to a new identity. Otherwise a write of the old Raft
+            // instance could end up in the new log.
             if local.isAdopting { return }
             drainGossip(at: now)
             advanceCalls(at: now)
@@ -379,7 +380,7 @@ package struct ClusterEngine: Sendable {
         leader != nil && leaseKey.map { holder.deadline(for: $0) <= now } ?? false
     }
 
-    /// How this node introduces itself on a stream.
+    /// The identity that this node presents to a peer on a cluster bus connection.
     package var peerIdentity: PeerIdentity {
         var identity = PeerIdentity(
             node: local.id, cluster: local.cluster, boot: local.boot, address: local.address,

@@ -13,8 +13,8 @@ package enum WatchedThread: String, CaseIterable, Hashable, Sendable {
     case data = "the data thread"
 }
 
-/// Tracks how far the threads of the data path have come, and whether they answer probes.
-/// Requests for a lease depend on both.
+/// Tracks the progress of the threads that serve clients and replicas, and whether they answer
+/// liveness probes. A primary's lease requests depend on both.
 ///
 /// A thread has at most one probe, so nothing piles up behind a stuck one.
 struct DataPathMonitor: Sendable {
@@ -30,7 +30,7 @@ struct DataPathMonitor: Sendable {
     private(set) var isMemoryFull = false
     /// Whether the link to this node's primary makes no progress.
     private(set) var isReplicationStalled = false
-    /// End of the stream of this node's shard, in bytes.
+    /// The current replication offset of this node's shard, in bytes.
     private(set) var streamOffset: UInt64 = 0
     /// The topology that the slowest I/O thread uses.
     private var topologyInUse: TopologyVersion?
@@ -54,12 +54,13 @@ struct DataPathMonitor: Sendable {
 
     mutating func threadsUse(_ version: TopologyVersion) { topologyInUse = version }
 
-    /// The revision that every I/O thread has seen.
+    /// Returns the latest revision of the cluster state that every I/O thread has seen.
     ///
     /// - Parameter applied: The index of the last entry that `state` includes.
     func seenRevision(of state: ClusterState, applied: Revision) -> Revision {
         guard let version = topologyInUse, version.cluster == state.id else { return 0 }
-        // Entries after the last change of the topology mean nothing to the threads.
+        // Threads that have the current topology count as having seen all applied entries, because
+        // the later entries do not affect them.
         return version.revision >= state.revision ? applied : version.revision
     }
 
@@ -71,7 +72,7 @@ struct DataPathMonitor: Sendable {
         // Do not probe the data thread while it loads keys from disk: it cannot answer until it has
         // read them all.
         let due = (isLoading ? [.io] : WatchedThread.allCases).filter { waits[$0] == nil }
-        // The next check adds all the time since the last one.
+        // Subtract the time since the last check, because the next check adds all of it.
         for thread in due { waits[thread] = .zero - checkedAt.duration(to: now) }
         return due
     }
@@ -85,7 +86,7 @@ struct DataPathMonitor: Sendable {
         guard !waits.isEmpty, progress.isSampleDue(at: now),
             let stall = progress.add(read(), timeout: timeout, at: now)
         else { return }
-        // The next check adds all the time since the last one.
+        // Subtract the time since the last check, because the next check adds all of it.
         let limit = stall - checkedAt.duration(to: now)
         waits = waits.mapValues { min($0, limit) }
     }

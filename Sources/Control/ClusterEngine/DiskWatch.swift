@@ -30,7 +30,8 @@ struct DiskWatch: Sendable {
             underWay.first?.since ?? never, keysSince ?? never, activity.flushingSince ?? never)
         return oldest == never ? nil : oldest
     }
-    /// Whether an fsync of the keys had taken a second at the last check, so that the next is due.
+    /// Whether an fsync of the keys had been running for a second or more at the last check. By
+    /// then, the next fsync is already due.
     var isFlushLate: Bool {
         activity.flushingSince.map { $0.duration(to: checkedAt) >= .seconds(1) } ?? false
     }

@@ -11,8 +11,9 @@ package enum EngineAction: Sendable {
     case persist(RaftWrite<ClusterCommand>)
     case message(BusMessage, to: NodeAddress)
     case datagram(GossipPacket, to: NodeAddress)
-    /// Close the streams to the address and drop the messages on them. The next message opens a new
-    /// stream at once. An old stream would wait for the kernel's next retry after an outage.
+    /// Close the TCP connections to the address and drop their queued messages. The next message
+    /// reconnects at once, whereas after an outage an old connection would wait for the kernel's
+    /// next retransmission.
     case renewStreams(to: NodeAddress)
     /// Save the state as a snapshot, drop the log through the index, then report
     /// ``ClusterEngine/snapshotSaved(_:dropThrough:at:)``.
@@ -21,9 +22,10 @@ package enum EngineAction: Sendable {
     /// acknowledged, so that later processes do not trust the log either. The driver reports
     /// nothing back.
     case distrustLog
-    /// Record the identity and keep the log, then report ``ClusterEngine/recorded(_:)``.
+    /// Write the node's identity file and keep the Raft log, then call
+    /// ``ClusterEngine/recorded(_:)``.
     case record(StoredIdentity)
-    /// Record the identity, begin an empty log for it, then report
+    /// Write the node's new identity to disk, start an empty Raft log for it, then call
     /// ``ClusterEngine/adopted(_:at:)``.
     case adopt(StoredIdentity)
     /// Pause the data of this node's shard, then report
@@ -50,7 +52,7 @@ package enum EngineEvent: Equatable, Sendable {
     case memberHealth(NodeID, from: MemberHealth, to: MemberHealth)
     case memberRestarted(NodeID, boot: Boot)
     case addressDiffers(NodeID, listed: NodeAddress, heard: NodeAddress)
-    /// The member answers on streams but not to datagrams.
+    /// The member answers over TCP but not over UDP.
     case datagramsLost(NodeID, at: NodeAddress)
     /// Requests and replies for the member go through this relay now; directly if it is nil.
     case routeChanged(to: NodeID, relay: NodeAddress?)
@@ -58,8 +60,8 @@ package enum EngineEvent: Equatable, Sendable {
     case topologyDiffers(NodeID, TopologyHint)
     /// This node's topology was wrong, and is the leader's again.
     case topologyRepaired(revision: Revision)
-    /// Others have seen a later boot of this node than its disk remembers. It asks to be
-    /// readmitted.
+    /// Other nodes have seen a later start of this node than its disk records, so the disk is out
+    /// of date. The node asks to be readmitted to the cluster.
     case bootSuperseded(by: Boot)
     /// This node is a member of a cluster, but its log is missing or incomplete. It asks to be
     /// readmitted.
@@ -67,7 +69,8 @@ package enum EngineEvent: Equatable, Sendable {
     /// The snapshot from the given node was ignored, because it cannot be decoded or belongs to
     /// another cluster. The sender may run another version.
     case snapshotRefused(from: NodeID)
-    /// A message came from an earlier boot of the node. Its messages as a member are ignored.
+    /// A message came from an older process of the node than the latest known one. That process's
+    /// Raft, lease and health messages are ignored.
     case outdatedPeer(NodeID, boot: Boot, known: Boot)
     /// Another running process has this node's identity, so this process must end.
     case cloneFound(Boot, at: NodeAddress)
@@ -83,7 +86,7 @@ package enum EngineEvent: Equatable, Sendable {
     case recoveryPromised(attempt: UInt64)
     /// This node has taken the state of a cluster that has recovered its quorum.
     case timelineChanged(number: UInt64)
-    /// This binary does not know the cluster's level, so this process must end.
+    /// This binary does not support the cluster's feature level, so this process must exit.
     case levelUnknown(FeatureLevel)
     /// The leader hands leadership on, because it is impaired or is not to vote any more.
     case handingOver(to: NodeID)
@@ -95,7 +98,7 @@ package enum EngineEvent: Equatable, Sendable {
     case audited(AuditRecord)
     /// The new members of the Raft group. Nodes in `leaving` vote until the change is complete.
     case configurationChange(voters: [NodeID], learners: [NodeID], leaving: [NodeID])
-    /// This node has founders or is rejoining, and does not have its role yet; the text says why.
+    /// This node is waiting to form or rejoin a cluster, and has no role yet. The text says why.
     case notFormed(String)
     case joined(ClusterID)
     case removed(from: ClusterID)

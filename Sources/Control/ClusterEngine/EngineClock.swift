@@ -11,7 +11,8 @@ struct EngineClock: Sendable {
     /// When the periodic tasks must run at the latest.
     private(set) var deadline: Instant
     private var lastRun = Instant.zero
-    /// The latest reading of both clocks, to date jobs.
+    /// The wall-clock time at the last tick, with the monotonic time of that reading. Timestamps,
+    /// such as those of jobs, are derived from it.
     private var wallClock: (milliseconds: Int64, at: Instant)
     /// Time of the last input; nil once the engine has processed that input.
     private var dirtySince: Instant?
@@ -24,7 +25,8 @@ struct EngineClock: Sendable {
 
     mutating func set(wallClock: Int64, at now: Instant) { self.wallClock = (wallClock, now) }
 
-    /// Milliseconds since 1970, carried forward from the last tick.
+    /// Returns the wall-clock time in milliseconds since 1970: that of the last tick, plus the
+    /// monotonic time since.
     func wallTime(at now: Instant) -> Int64 {
         wallClock.milliseconds + wallClock.at.duration(to: now).wholeMilliseconds
     }

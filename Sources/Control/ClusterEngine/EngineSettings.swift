@@ -3,7 +3,7 @@ package import GossipProtocol
 package import RaftConsensus
 import WireCodec
 
-/// Timing and limits of the engine around its machines.
+/// The timeouts, limits and node properties that configure a ``ClusterEngine``.
 package struct EngineSettings: Sendable {
     package var raft = RaftSettings()
     package var gossip = GossipSettings.lan
@@ -42,9 +42,10 @@ package struct EngineSettings: Sendable {
     /// of the joiner's log and a catch-up.
     package var joinTimeout: Duration = .seconds(15)
 
-    /// How long a sealed node waits for its admission. Default 10 s: several elections in the
-    /// target cluster. A sealed node serves nothing. Higher: a longer outage when the target is
-    /// lost. Lower: joins are given up that would have succeeded.
+    /// How long a node that is joining another cluster waits for its admission. It is sealed
+    /// meanwhile, which means that it serves nothing. Default 10 s: several elections in the target
+    /// cluster. Higher: a longer outage when the target is lost. Lower: joins are given up that
+    /// would have succeeded.
     package var sealTimeout: Duration = .seconds(10)
 
     /// How long a meeting (such as `CLUSTER MEET`) is retried while the address refuses connections
@@ -116,13 +117,15 @@ package struct EngineSettings: Sendable {
 
     package init() {}
 
-    /// The level that this binary announces, and at which it founds a cluster.
+    /// The highest feature level that this binary supports. It announces this level to peers, and
+    /// founds new clusters at it.
     package var highestLevel: FeatureLevel { featureLevels.last ?? .oldest }
 
     /// The shortest lease that outlasts an election, which takes up to three timeouts.
     package var leaseLengthMin: Duration { raft.electionTimeout * 3 }
 
-    /// These settings with the timings for a lease of this length, except for the overrides.
+    /// Returns a copy whose Raft and gossip timings are derived from the lease length. Timings that
+    /// were set explicitly (see ``overrides``) are kept.
     package func following(lease: Duration) -> EngineSettings {
         let rule = LeaseTiming(lease: lease)
         let usual = RaftSettings()
@@ -147,7 +150,8 @@ package struct EngineSettings: Sendable {
         return result
     }
 
-    /// How often a voter without a leader asks for one. A short lease leaves less time to find it.
+    /// The interval at which a voter that knows no leader asks its peers for one. It shrinks with a
+    /// short lease, because the leader must be found before the lease expires.
     var searchInterval: Duration {
         overrides.contains(.election) ? retryInterval : min(retryInterval, raft.electionTimeout)
     }
@@ -163,7 +167,8 @@ package enum TimingOverride: CaseIterable, Hashable, Sendable {
     case probes
 }
 
-/// The margins for the length L of a lease, when clocks differ in rate by ε.
+/// Computes the safety margins that a lease of length L needs, because the clocks of two nodes may
+/// differ in rate by a fraction ε.
 struct ClockDrift: Sendable {
     let permille: Int64
 

@@ -13,11 +13,13 @@ struct LocalNode: Sendable {
     let address: NodeAddress
     /// The feature level in the identity file.
     private(set) var level: FeatureLevel?
-    /// The node reports these to its peers. Its host and its service layer set them.
+    /// The access settings and the status report that this node gives to its peers. Both are set
+    /// from outside the engine.
     var posture = AccessPosture.open
     var report = NodeReport()
-    /// Set while the disk cannot be trusted; see `ClusterEngine+Readmission`. The nonce recognises
-    /// the entry that readmits this node. The boot is its latest process that others have seen.
+    /// Set while this node waits to be readmitted because its disk is outdated or incomplete; see
+    /// `ClusterEngine+Readmission`. `nonce` identifies the log entry that readmits it. `lastBoot`
+    /// is the latest process of this node that others have seen.
     private(set) var readmission: (nonce: UInt64, lastBoot: Boot)?
     /// This node's part in the recovery of a lost quorum.
     var survivor: Survivor

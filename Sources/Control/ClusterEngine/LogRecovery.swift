@@ -8,15 +8,15 @@ struct LogRecovery: Sendable {
     /// the process has applied everything that was committed before it started.
     private enum Barrier { case due, asked, passed }
 
-    /// Entries up to here were logged before this process, or this membership, had its first
-    /// leader.
+    /// The last log entry that counts as replayed and not as new. It was written before this
+    /// process, or this node since it joined, first heard from a leader.
     private var lastOld = LogIndex.zero
     private var hasMetLeader = false
     private var barrier = Barrier.due
     /// The state from the snapshot and the log on disk. Some of its entries may never have been
     /// committed. It is only displayed, until the committed entries are applied.
     private(set) var remembered: ClusterState?
-    /// The processes that the log on disk names, committed or not.
+    /// The process of each node as recorded in the log on disk, including uncommitted entries.
     private(set) var processes = OrderedTable<NodeProcess>()
 
     /// - Parameters:

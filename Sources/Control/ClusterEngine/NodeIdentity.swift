@@ -25,7 +25,7 @@ package struct NodeIdentity: Hashable, Sendable {
         self.contact = contact
     }
 
-    /// A node that has never met another: a cluster of one, founded by itself.
+    /// Returns the identity of a node that founds a new cluster, with itself as the only member.
     package static func founder(
         _ node: NodeID, generation: UInt64 = 1, using generator: inout some RandomNumberGenerator
     ) -> NodeIdentity {
@@ -34,7 +34,8 @@ package struct NodeIdentity: Hashable, Sendable {
             raftID: RaftID(ClusterState.founderRaftID), generation: generation)
     }
 
-    /// Whether this node has begun its cluster, and has not been readmitted since.
+    /// Whether this node founded its cluster and still has the founder's Raft id. A node that is
+    /// readmitted gets a new id.
     package var isFounder: Bool { raftID.rawValue == ClusterState.founderRaftID }
 
     /// The starting point of a log that has no snapshot. A founder starts as the only voter. A

@@ -1,13 +1,14 @@
 import EmberCluster
 import WireCodec
 
-/// The output of the engine since its driver last took it: the actions in their order, and whether
-/// a new view is due.
+/// Collects the engine's output until the driver takes it: the actions in order, and whether the
+/// published ``ClusterView`` must be rebuilt.
 ///
 /// Invariant: every call of the service layer gets one answer.
 struct Outbox: Sendable {
     private var actions: [EngineAction] = []
-    /// Whether the view that the service layer reads is out of date.
+    /// Whether the published ``ClusterView``, from which the APIs read the cluster's status, is out
+    /// of date.
     private(set) var isViewStale = true
     private var openCallCount = 0
     var routes = PeerRoutes()
@@ -31,7 +32,8 @@ struct Outbox: Sendable {
         guard let address, address != NodeAddress.none else { return }
         guard message.isRelayable else { return add(.message(message, to: address)) }
         switch message {
-        // This goes to all members, and gets no answer.
+        // Do not wait for an answer: the announcement of impaired members is a broadcast that
+        // nobody replies to.
         case .request(_, .pendingImpairments): break
         case .request: routes.expectAnswer(from: address)
         default: break
@@ -65,7 +67,8 @@ struct Outbox: Sendable {
         add(.answer(caller, result))
     }
 
-    /// - Parameter waiting: The calls of the service layer that the machines hold.
+    /// - Parameter waiting: The number of service-layer calls that are pending in the engine's
+    ///   components.
     func checkInvariants(waiting: Int) {
         precondition(openCallCount == waiting, "\(openCallCount) calls are open, \(waiting) wait")
         routes.checkInvariants()

@@ -29,7 +29,7 @@ struct StateMachine: Sendable {
     private(set) var history: EventHistory?
     var snapshots = SnapshotShelf()
     private var waiters: [Waiter] = []
-    /// The applied index in the latest view.
+    /// The applied index in the cluster view that was last published to other threads.
     private var published = LogIndex.zero
 
     /// - Parameter position: The last entry that the state includes.
@@ -67,7 +67,7 @@ struct StateMachine: Sendable {
 
     // MARK: Whole states
 
-    /// Takes the state of a snapshot that was received.
+    /// Replaces the state with that of a received snapshot.
     mutating func install(_ whole: ClusterState, at position: LogPosition) {
         state = whole
         applied = position.index
@@ -100,7 +100,8 @@ struct StateMachine: Sendable {
     /// Notes that a view of the present state has been published.
     mutating func viewWasMade() { published = applied }
 
-    /// Removes the waiters that the published view satisfies, and forgets the late ones.
+    /// Removes and returns the waiters whose log entry is included in the published cluster view.
+    /// Waiters that have timed out are dropped.
     mutating func takeSatisfied(at now: Instant) -> [Waiter] {
         var published = published
         if Mutant.unappliedChangeConfirmed.isPlanted { published = LogIndex(.max) }
@@ -108,7 +109,8 @@ struct StateMachine: Sendable {
         return waiters.filter { $0.index <= published }
     }
 
-    /// Whether a waiter's entry is applied already, so that it waits only for the next view.
+    /// Whether a peer waits for an entry that is already applied, so that only the publication of a
+    /// new cluster view is missing.
     var needsView: Bool { waiters.contains { $0.index <= applied } }
 }
 

@@ -8,9 +8,11 @@
 package struct ThreadSample: Sendable {
     /// The CPU time that the thread has used since it started.
     package var processorTime = Duration.zero
-    /// Grows with each batch of commands, each slow command, and each lock that it has waited for.
+    /// A progress counter. It grows with each batch of commands, each slow command, and each lock
+    /// that the thread has waited for.
     package var stepCount: UInt64 = 0
-    /// Whether it waits for a partition. It polls meanwhile, which takes processor time.
+    /// Whether the thread waits for the lock of a partition of the key store. It polls meanwhile,
+    /// so it uses CPU time without making progress.
     package var isWaiting = false
     /// Whether it has not returned to its event loop since the previous sample.
     package var isOccupied = false
@@ -23,8 +25,8 @@ package struct ThreadSample: Sendable {
 /// A thread makes progress if it finishes steps or uses the processor. While an occupied thread
 /// uses the processor, time does not count for the others, because they may need its locks.
 struct ThreadProgress: Sendable {
-    /// The number of timeouts that one step may take. A limit is needed because an endless loop
-    /// uses CPU time too.
+    /// How long a thread that uses the CPU may stay in one step, such as one command, as a multiple
+    /// of the thread timeout. Without a limit, an endless loop would count as progress.
     private static let stepTimeoutFactor = 24
     /// A thread counts as computing if its share of a CPU is above one divided by this number.
     private static let processorShareDivisor = 50

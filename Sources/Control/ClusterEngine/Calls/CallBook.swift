@@ -2,7 +2,7 @@
 import RaftConsensus
 import WireCodec
 
-/// Changes and reads that wait for the log. Each of them gets exactly one answer.
+/// Tracks the changes and reads that wait for the Raft log. Each of them gets exactly one answer.
 ///
 /// The book decides when an attempt is due, what it consists of, and what the outcome is. The
 /// engine makes the attempt and reports back with ``proposed(_:at:)``, ``reading(_:with:)`` or
@@ -30,7 +30,7 @@ struct CallBook: Sendable {
         case giveUp(Answer)
     }
 
-    /// A due step of a call.
+    /// What the engine must do next for a call.
     enum Step: Equatable, Sendable {
         /// Try the call again; ``nextAttempt(for:with:applied:at:)`` says how.
         case attempt(UInt64)
@@ -44,7 +44,7 @@ struct CallBook: Sendable {
         let result: Result<EngineAnswer, ClusterError>
     }
 
-    /// The name of this process in the stamps of its changes.
+    /// The client id that this process attaches to its proposals, so that retries are deduplicated.
     let client: ProposalClient
     private let timeout: Duration
     private let retryInterval: Duration
@@ -90,7 +90,8 @@ struct CallBook: Sendable {
         anyEngineChange { if case .endJob(job, _, _)? = $0 { true } else { false } }
     }
 
-    /// Whether this node is about to seal itself, or to remove its seal.
+    /// Whether a change is pending that seals this node (stops it serving, so that it can join
+    /// another cluster) or unseals it.
     var isSealing: Bool {
         calls.contains { call in
             switch call.request {
@@ -216,7 +217,8 @@ struct CallBook: Sendable {
         }
     }
 
-    /// Another attempt is due, and the result of the last one is unknown.
+    /// Schedules an immediate retry of the call, and notes whether the previous attempt may still
+    /// commit.
     private mutating func wake(_ id: UInt64) {
         if calls[id]?.mayBeInLog == true { calls[id]?.hasLostAttempt = true }
         calls[id]?.stage = .waiting(until: .zero)
@@ -272,8 +274,9 @@ struct CallBook: Sendable {
         }
     }
 
-    /// An entry was applied. It may decide two calls: the one whose proposal this node put at the
-    /// position, and the one that the stamp names.
+    /// Returns the answers of the calls that an applied entry completes. There may be two: the call
+    /// that this node proposed at that log position, and the call named in the entry's
+    /// deduplication stamp.
     ///
     /// - Parameter maker: Index of the entry that made the change; a repeat has the outcome of the
     ///   first entry.
@@ -307,8 +310,8 @@ struct CallBook: Sendable {
         guard let call = calls[id] else { return nil }
         guard error.isRetryable else { return end(id, .failure(error)) }
         if error != .noLeader, error != .outcomeUnknown { calls[id]?.lastRefusal = error }
-        // This node may have become the leader since then. A former leader cannot undo what it has
-        // proposed.
+        // Ignore a late refusal if the call has moved on. For example, this node may have become
+        // the leader and proposed the change itself.
         guard case .forwarded = call.stage else { return nil }
         // Do not retry: the leader has already waited for a member with free space to take over.
         if error == .leaderDiskFull, !call.hasLostAttempt { return end(id, .failure(error)) }

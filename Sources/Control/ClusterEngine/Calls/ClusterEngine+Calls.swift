@@ -6,7 +6,7 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// Takes up a call of the service layer.
+    /// Starts to process a call from the service layer.
     mutating func begin(_ call: EngineCall, for caller: CallID, at now: Instant) {
         if call.changesCluster, let refusal = refusalWhileBlank {
             return outbox.answer(caller, .failure(refusal))
@@ -73,7 +73,8 @@ extension ClusterEngine {
     }
 
     var hasRoomForCalls: Bool {
-        // Callers that wait for reports or surveys do not count, because they share their rounds.
+        // Callers that wait for node reports or feature levels do not count towards the limit,
+        // because they share one set of requests.
         let rounds = gather.callerCount { !$0.isOfReports && !$0.isOfLevels }
         return calls.count + meetings.count + transfers.count + rounds + forwards.count
             < settings.pendingCallLimit

@@ -84,7 +84,8 @@ extension ClusterEngine {
         outbox.add(.serve(request, for: .peer(request: id, peer.address)))
     }
 
-    /// The answer to ``EngineAction/serve(_:for:)``.
+    /// Sends this node's reply to a forwarded request back to the peer that forwarded it. Call this
+    /// when an ``EngineAction/serve(_:for:)`` action is complete.
     package mutating func served(
         _ reply: Result<ServiceReply, ClusterError>, for origin: QueryOrigin, at now: Instant
     ) {

@@ -6,7 +6,7 @@ import GossipProtocol
 import RaftConsensus
 import WireCodec
 
-/// Where the answer of this primary goes.
+/// Identifies who asked this node a query, and so where the answer must be sent.
 package enum QueryOrigin: Hashable, Sendable {
     /// To this node itself, for the query with this number.
     case own(request: UInt64)
@@ -80,7 +80,8 @@ extension ClusterEngine {
         outbox.add(.query(question, of: slots, for: origin))
     }
 
-    /// The answer to ``EngineAction/query(_:of:for:)``.
+    /// Delivers this primary's answer to the node that asked. Call this when an
+    /// ``EngineAction/query(_:of:for:)`` action is complete.
     package mutating func queried(
         _ answer: PrimaryAnswer, for origin: QueryOrigin, at now: Instant
     ) {
@@ -121,7 +122,8 @@ extension ClusterEngine {
         var report = local.report
         report.zone = settings.zone
         report.wallTime = clock.wallTime(at: now)
-        // Another cluster plans a bootstrap, and needs only the zone.
+        // Hide failure details from a node of another cluster. It asks in order to plan a
+        // bootstrap, for which the zone is enough.
         if peer.cluster != local.cluster {
             report.failures = []
             report.leaseRisk = nil
@@ -167,13 +169,13 @@ extension ClusterEngine {
         want(index, from: peer.address, isUrgent: true, at: now)
     }
 
-    /// Whether the view shows the applied state. After a restart, it shows the users and functions
-    /// from the log on disk instead, until the committed entries are applied.
+    /// Whether the published cluster view shows the applied state. After a restart, it shows the
+    /// users and functions from the log on disk instead, until the committed entries are applied.
     var showsApplied: Bool { recovery.remembered == nil }
 
-    /// Confirms to waiting peers that their entries are in force here. That happens one turn after
-    /// an entry was applied, because clients are checked against the published view, and a turn
-    /// sends its messages before it publishes its view.
+    /// Confirms to waiting peers that their log entries are in force here. This happens in the
+    /// batch of actions after the one that applied the entry: clients are checked against the
+    /// published cluster view, and a batch sends its messages before it publishes its view.
     mutating func confirmApplied(at now: Instant) {
         for waiter in stateMachine.takeSatisfied(at: now) {
             outbox.send(.reply(id: waiter.request, .caughtUp), to: waiter.address)

@@ -18,7 +18,8 @@ package enum EngineCall: Equatable, Sendable {
     case propose(ClusterCommand)
     /// Wait until this node has applied everything that was committed when the call was made.
     case readIndex
-    /// Bring this cluster and the one behind the address together.
+    /// Contact the node at the address so that it and this node end up in one cluster, as
+    /// `CLUSTER MEET` does.
     case meet(JoinTarget, JoinIntent)
     /// Hand leadership of the Raft group to this node, or to the voter best suited when nil;
     /// answered once it leads.
@@ -46,7 +47,7 @@ package enum EngineCall: Equatable, Sendable {
 package enum EngineAnswer: Equatable, Sendable {
     /// The outcome of the entry at `revision`, which is applied on this node.
     case applied(ApplyOutcome, revision: Revision)
-    /// Everything up to here is applied.
+    /// A read may proceed: this node has applied all entries up to this revision.
     case readable(Revision)
     /// This node and the given node are in one cluster now.
     case met(NodeID)

@@ -48,7 +48,8 @@ struct ForwardBook: Sendable {
 
     mutating func add(_ forward: Forward) { forwards.append(forward) }
 
-    /// The requests that fit into the node's window. They count as sent.
+    /// Returns the queued requests to the node that fit within the limit on requests in flight
+    /// (``window``), and marks them as sent.
     mutating func takeSendable(to node: NodeID) -> [Forward] {
         let own = forwards.indices.filter { forwards[$0].request.node == node }
         let sent = own.filter { forwards[$0].isSent }

@@ -19,9 +19,10 @@ package struct ReportAnswer: Hashable, Sendable {
     }
 }
 
-/// The rounds that wait for other nodes, and the calls that wait for these rounds.
+/// Tracks scatter-gather rounds, in which this node asks several others the same question, and the
+/// calls that wait for their results.
 ///
-/// Invariant: between two turns, each round waits for somebody.
+/// Invariant: once an input is processed, every remaining round still waits for some node.
 struct Gather: Sendable {
     /// The question of a round, and its answers so far.
     enum Tally: Sendable {
@@ -55,7 +56,8 @@ struct Gather: Sendable {
     }
 
     struct Round: Sendable {
-        /// Number of the request. Requests to addresses count up from it.
+        /// The request id. A round that asks a list of addresses uses consecutive ids, starting
+        /// with this one.
         let id: UInt64
         var tally: Tally
         var awaited: Set<Target>
@@ -123,12 +125,13 @@ struct Gather: Sendable {
 
     var hasRoomForReports: Bool { rounds.count(where: \.tally.isOfReports) < Self.reportRoundLimit }
 
-    /// The calls that wait for such rounds.
+    /// Returns the number of calls that wait for the rounds which `isCounted` selects.
     func callerCount(where isCounted: (Tally) -> Bool = { _ in true }) -> Int {
         rounds.reduce(0) { $0 + (isCounted($1.tally) ? $1.callers.count : 0) }
     }
 
-    /// The result of a round that has asked these addresses a moment ago.
+    /// Returns the cached reports of these addresses; nil unless they were collected within
+    /// ``reuseTime``.
     func recentReports(of addresses: [NodeAddress], at now: Instant) -> [ReportAnswer?]? {
         guard case (.reports(addresses, let answers), let endedAt)? = lastReports,
             now < endedAt.advanced(by: Self.reuseTime)

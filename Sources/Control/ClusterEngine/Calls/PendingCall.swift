@@ -2,7 +2,7 @@ import EmberCluster
 import RaftConsensus
 import WireCodec
 
-/// A change or a read on its way to its answer.
+/// A change to the cluster state, or a linearizable read of it, that has not been answered yet.
 ///
 ///     waiting ──▶ proposed ──────────────▶ decided ──▶ answered, once applied here
 ///        ▲ │                                  ▲
@@ -18,10 +18,10 @@ struct PendingCall: Identifiable, Sendable {
         case engine
     }
 
-    /// The request to the log.
+    /// What the call asks of the Raft log.
     enum Request: Equatable, Sendable {
         case change(ClusterCommand)
-        /// A sealed node of another cluster asks to be admitted.
+        /// A node of another cluster, which has stopped serving there, asks to join this cluster.
         case admission(NodeAdmission)
         case read
 
@@ -53,8 +53,8 @@ struct PendingCall: Identifiable, Sendable {
     let request: Request
     let deadline: Instant
     var stage = Stage.waiting(until: .zero)
-    /// The applied index at the first attempt. It goes into the stamp, so that the log can refuse a
-    /// repeat that is too old to be recognised as one.
+    /// The applied index at the first attempt. It goes into the proposal's deduplication stamp, so
+    /// that a retry is refused if it is too old to be recognised as a duplicate.
     var firstHandedIn: Revision?
     /// A previous attempt got no answer. Even if a later one is refused, the first may still
     /// commit.

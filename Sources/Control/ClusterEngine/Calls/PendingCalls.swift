@@ -17,7 +17,7 @@ struct PendingCalls: Sendable {
     private var proposed: [LogIndex: UInt64] = [:]
     /// The call that waits for a confirmation of leadership.
     private var reads: [ReadToken: UInt64] = [:]
-    /// Calls that a new attempt is due for.
+    /// The calls that are due for another attempt.
     private var woken: [UInt64] = []
     /// Calls that are decided, but whose entries are not yet applied here.
     private var decided: [UInt64] = []
@@ -78,7 +78,8 @@ struct PendingCalls: Sendable {
 
     mutating func awaitApplication(of id: UInt64) { decided.append(id) }
 
-    /// The calls whose decision is applied here now.
+    /// Removes and returns the calls whose outcome is known and whose log entry this node has now
+    /// applied.
     mutating func takeDecided(upTo applied: LogIndex) -> [UInt64] {
         if decided.isEmpty { return [] }
         var ready: [UInt64] = []

@@ -37,8 +37,9 @@ extension ClusterEngine {
         return report.seen
     }
 
-    /// Records that closed slots are closed on every primary (see
-    /// "An operation can close slots to clients" in DataPath/DESIGN.md).
+    /// Confirms a closure (an operation's block on client access to some slots) in the log once no
+    /// primary can serve those slots any more (see "An operation can close slots to clients" in
+    /// DataPath/DESIGN.md).
     ///
     /// A primary that has not heard of a closure serves the slots until its lease ends. It gets no
     /// further lease, because closing has changed the revision of its shard. A former owner may
@@ -59,7 +60,8 @@ extension ClusterEngine {
         return false
     }
 
-    /// Frees slots whose former owner has seen the removal, or can hold no lease.
+    /// Makes slots that were taken from a shard assignable again, once its primary has seen the
+    /// removal or its lease has expired. Returns whether it proposed a change.
     private mutating func releaseQuarantine(at now: Instant) -> Bool {
         for entry in state.quarantine {
             let release = entry.release(

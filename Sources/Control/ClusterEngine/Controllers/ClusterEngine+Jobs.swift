@@ -5,8 +5,8 @@ import EmberCluster
 import GossipProtocol
 
 extension ClusterEngine {
-    /// How long a meeting must have run before its refusals are recorded as blockers of the job.
-    /// The delay saves log entries for refusals that pass quickly.
+    /// How long an attempt to add a node must have run before its refusals are recorded as blockers
+    /// of the job. The delay saves log entries for refusals that pass quickly.
     private static let blockerDelay = Duration.seconds(1)
 
     mutating func driveJobs(at now: Instant) {
@@ -22,7 +22,7 @@ extension ClusterEngine {
             case .bootstrap, .join: gatherNodes(for: job, at: now)
             // These have controllers of their own.
             case .failover, .migration, .plan, .maintenance, .archive: continue
-            // The leader's service reads the archive for it.
+            // The leader's service layer drives this job, because it must read the archive.
             case .shardRecovery: continue
             case .membership(let change): watchCopy(job, change, at: now)
             case .keyImport(let request): watchCopy(job, request, at: now)
@@ -46,15 +46,17 @@ extension ClusterEngine {
         for step in steps { take(step, for: job, at: now) }
     }
 
-    /// The primaries do the work of a key job. The leader ends it when no slot is left.
+    /// Ends a key job (a bulk operation for which the primaries scan their keys) when no slot is
+    /// left to scan.
     private mutating func watchKeyJob(_ job: Job, at now: Instant) {
         let isDone = state.remainingSlots(ofKeyJob: job.id).isEmpty
         take(isDone ? .end(.succeeded) : .setPhase("scanning"), for: job, at: now)
     }
 
-    /// Watches the copy of a node that has joined as a replica.
+    /// Watches the initial sync of a node that has joined as a replica.
     private mutating func watchCopy(_ job: Job, at target: JoinTarget, now: Instant) {
-        // The node may announce another spelling of its address. A new leader then meets it again.
+        // The state may list the node under another spelling of the target address. A new leader
+        // then does not find it, and must contact the address again to learn its id.
         let met = controllers.jobs.takeUp(job, own: peerIdentity, at: now).first
         guard let node = met ?? state.member(at: target)?.id, let shard = target.replicaOf else {
             return gatherNodes(for: job, at: now)
@@ -81,7 +83,8 @@ extension ClusterEngine {
         take(.end(.failed(.unreachable(address: address))), for: job, at: now)
     }
 
-    /// The refusals that the meetings of the job have heard, by the position of the target.
+    /// Returns the latest refusal of each of the job's pending attempts to add a node, by the
+    /// node's index among the job's targets.
     private func refusals(in job: Job, at now: Instant) -> [Int: ClusterError] {
         var refusals: [Int: ClusterError] = [:]
         let begun = now.advanced(by: settings.joinTimeout - Self.blockerDelay)
@@ -92,8 +95,8 @@ extension ClusterEngine {
         return refusals
     }
 
-    /// Whether the node has arrived, and has a lease with the latest changes if it is a primary.
-    /// Other nodes request no lease, so their progress is unknown.
+    /// Whether the node has completed its join and, if it is a primary, has a lease and the latest
+    /// changes. Other nodes request no lease, so their progress is unknown.
     func isServing(_ id: NodeID) -> Bool {
         guard let node = state.nodes[id] else { return true }
         if state.arrivals[id] != nil { return false }

@@ -7,7 +7,8 @@ extension ClusterEngine {
     /// Drives the running migrations. It stops early once the leader has proposed a change and must
     /// wait for the outcome.
     mutating func watchMigrations(at now: Instant) {
-        // The job of an open slot ends with the entry that closes the slot.
+        // Skip manual migrations with `CLUSTER SETSLOT`: their jobs end with the log entry that
+        // takes the slot out of the MIGRATING state.
         let running = state.jobs.filter { !$0.status.isEnded && state.openSlot(of: $0.id) == nil }
         let open = running.compactMap { job in
             if case .migration(let plan) = job.kind { (job: job, plan: plan) } else { nil }
@@ -79,8 +80,8 @@ extension ClusterEngine {
         }
     }
 
-    /// Informs both primaries at once when a slot has opened or closed. Until both know, they
-    /// redirect clients to each other.
+    /// Informs the source and target primaries at once when a slot has entered or left the
+    /// MIGRATING state (is opened or closed). Until both know, they redirect clients to each other.
     ///
     /// - Parameter openSlots: The open slots before the last entry was applied.
     mutating func informOfChanges(to openSlots: OrderedTable<OpenSlot>, at now: Instant) {

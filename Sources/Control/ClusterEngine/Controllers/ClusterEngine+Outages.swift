@@ -24,7 +24,8 @@ extension ClusterEngine {
         return true
     }
 
-    /// The outage that this primary reports with its request for a lease.
+    /// What keeps this primary from serving normally, such as a stuck thread or a full disk; nil if
+    /// nothing does. The leader learns it from the lease request.
     var ownOutage: Outage.Kind? {
         if dataPath.stuck != nil || disk.holdsClients { return .unserved }
         if disk.isFullForKeys { return .diskFull }

@@ -52,14 +52,16 @@ extension ClusterEngine {
         case .success(let id): target = id
         }
         do {
-            // If this node itself is the target, it has led since the previous term ended.
+            // A transfer succeeds when the target leads in a later term than the recorded one. If
+            // this leader is itself the target, record the previous term, so that it succeeds at
+            // once.
             let isHere = target == local.raftID
             let term = isHere ? Term(raft.term.rawValue - 1) : raft.term
             try raft.transferLeadership(to: target, at: now)
             transfers.handingOver(transfer.id, to: target, from: term)
             if case .peer(let request, let peer) = transfer.origin {
-                // The asking node sees the result for itself. This node may be too busy stepping
-                // down.
+                // Reply as soon as the transfer starts, because this node is about to step down.
+                // The requester observes the outcome of the election itself.
                 outbox.reply(.handingOver(to: target, from: term), as: request, to: peer)
                 _ = transfers.end(transfer.id, .failure(.noLeader))
             }

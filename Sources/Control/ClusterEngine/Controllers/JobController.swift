@@ -8,7 +8,7 @@ enum JobStep: Equatable, Sendable {
     case setPhase(String)
     case meet(JoinTarget, position: Int)
     case replicate(NodeID, ShardID)
-    /// Commit the entry of the first spec.
+    /// Commit the command that sets the cluster's initial spec.
     case specify(ClusterCommand)
     case assign([SlotAssignment])
     /// Choose the keyspace `databases`, and give all slots to the shard of this primary.
@@ -24,7 +24,8 @@ struct JobController: Sendable {
     /// The controller's view of the cluster.
     struct View {
         let state: ClusterState
-        /// The refusals that the meetings of the job have heard, by the position of the target.
+        /// The latest refusal of each pending attempt to add a node, by the node's index among the
+        /// job's targets.
         let refusals: [Int: ClusterError]
         /// The first node of the job that has not applied the latest changes, or that is a primary
         /// without a lease.
@@ -68,7 +69,7 @@ struct JobController: Sendable {
 
     /// Forgets jobs that have ended.
     ///
-    /// - Returns: Their ids. Meetings for them must end too.
+    /// - Returns: Their ids, so that the caller can stop their pending attempts to add nodes.
     mutating func removeEnded(in jobs: OrderedTable<Job>, at now: Instant) -> [JobID] {
         let ended = runs.map(\.id).filter { jobs[$0]?.status.isEnded ?? true }
         for id in ended {
@@ -118,7 +119,8 @@ struct JobController: Sendable {
             let nodes = gathering.nodes
             let state = view.state
             let placed = manifest.replicasPerShard > 0 ? nodes : []
-            // A node reports its zone and its host before it arrives.
+            // Placement needs the zone and host of every node, which are known once the node has
+            // completed its join.
             if let late = placed.first(where: { state.arrivals[$0] != nil }) {
                 return wait(for: late, in: state, isLate: isLate)
             }
@@ -128,7 +130,8 @@ struct JobController: Sendable {
         return wait(for: lagging, in: view.state, isLate: isLate)
     }
 
-    /// Makes the new member a replica. The engine watches its copy, which has no time limit.
+    /// Returns the steps that make the new member a replica. The engine then watches its initial
+    /// sync, which has no time limit.
     private func steps(
         attaching node: NodeID, to shard: ShardID, in state: ClusterState, isLate: Bool
     ) -> [JobStep] {
@@ -136,7 +139,8 @@ struct JobController: Sendable {
         if let refusal = state.refusal(ofAttaching: node, to: shard) {
             return [.end(.failed(refusal))]
         }
-        // The engine gets no answer if an entry of its own is refused.
+        // Try the command on a copy of the state first, because the engine is not notified
+        // when one of its own proposals is refused.
         var trial = state
         switch trial.apply(.replicate(node, shard, expecting: nil), at: state.revision + 1) {
         case .refused(let error): return error.isRetryable && !isLate ? [] : [.end(.failed(error))]
@@ -186,7 +190,8 @@ struct JobController: Sendable {
         for group in groups {
             let shard = group[0].shard
             for node in group where node.shard != shard {
-                // The engine gets no answer if an entry of its own is refused.
+                // Try the command on a copy of the state first, because the engine is not notified
+                // when one of its own proposals is refused.
                 let command = ClusterCommand.replicate(node.id, shard, expecting: nil)
                 if case .refused(let error) = trial.apply(command, at: trial.revision + 1) {
                     return [.end(.failed(error))]
@@ -208,7 +213,7 @@ struct JobController: Sendable {
         return [.end(.failed(.unreachable(address: address)))]
     }
 
-    /// A meeting that a job asked for has ended.
+    /// Records the result of a job's attempt to add one of its nodes.
     mutating func meetingEnded(
         of job: JobID, target position: Int, _ result: Result<NodeID, ClusterError>
     ) {

@@ -7,7 +7,7 @@ struct LeaderControllers: Sendable {
     var voters = VoterController()
     var jobs: JobController
     var health = HealthJudge()
-    /// The last verdict of ``health``, while the log does not have it.
+    /// The members that ``health`` has found impaired, until the log has recorded them.
     var pendingImpairments = OrderedTable<Impairment>()
     var clocks = ClockSurvey()
     /// An impaired leader does not try to hand leadership over before this instant.

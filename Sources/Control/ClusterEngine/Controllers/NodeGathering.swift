@@ -8,7 +8,7 @@ struct NodeGathering: Sendable {
         /// The node at the address; nil until it is a member.
         var node: NodeID?
         var isMeeting = false
-        /// Error of the last meeting, if it failed.
+        /// The error of the last attempt to add the node, if it failed.
         var error: ClusterError?
         /// Since when no node answers at the address, or the node is in another cluster that
         /// consists of this job's nodes.
@@ -41,7 +41,8 @@ struct NodeGathering: Sendable {
 
     // MARK: Meetings
 
-    /// Meetings that can begin now.
+    /// Returns a `meet` step (an invitation to join) for each node that should be contacted now, so
+    /// that at most `limit` are in progress.
     mutating func beginMeetings(limit: Int) -> [JobStep] {
         let free = max(0, limit - targets.count(where: \.isMeeting))
         let idle = targets.indices.filter { position in
@@ -109,7 +110,8 @@ struct NodeGathering: Sendable {
 
     /// The nodes that the job waits for, with the reasons.
     ///
-    /// - Parameter refusals: What meetings that are still under way have heard, by position.
+    /// - Parameter refusals: The latest refusal of each invitation that is still being retried, by
+    ///   the index of its target.
     func blockers(with refusals: [Int: ClusterError]) -> [JobBlocker] {
         targets.enumerated().compactMap { position, target in
             (refusals[position] ?? target.error).map {

@@ -7,7 +7,7 @@
 import EmberCluster
 package import RaftConsensus
 
-/// The next step towards the right voters, and what stands in its way.
+/// The next Raft configuration change towards the desired set of voters, and what delays it.
 ///
 /// 1) A voter is promoted from among the learners: alive, caught up, and alive for a while unless
 /// the group lacks voters.
@@ -66,7 +66,8 @@ package struct VoterPlan: Equatable, Sendable {
     var voterTarget: Int
     var waits: [Wait] = []
 
-    /// The odd number of voters for so many nodes, if at most `limit` of them may vote.
+    /// Returns how many voters a cluster with this many nodes should have: an odd number, and at
+    /// most `limit`.
     static func voterCount(_ setting: ClusterSettings.Voters, nodes: Int, limit: Int) -> Int {
         let ideal =
             switch setting {
@@ -180,7 +181,8 @@ private struct VoterChoice {
         return alive >= voters.count / 2 + 1
     }
 
-    /// Whether these voters keep the quorum that the grants of maintenances have relied on.
+    /// Whether these voters still have a quorum once the nodes with granted maintenance windows
+    /// stop. Also true if the current voters would not have one either.
     func outlastsGrants(_ voters: [RaftID]) -> Bool {
         hasQuorum(voters, afterStops: true) || !hasQuorum(current.voters, afterStops: true)
     }

@@ -16,23 +16,23 @@ package struct ClusterEvent: Hashable, Sendable {
         /// The node has another host label. The values are those of ``ClusterNode/host``.
         case hostChanged(NodeID, from: String, to: String)
         case leavingChanged(NodeID, isLeaving: Bool)
-        /// The revisions of the two specs. Nil stands for "no spec".
+        /// The spec has changed. The values are its old and new revision; nil stands for "no spec".
         case specChanged(from: Revision?, to: Revision?)
         case primaryChanged(ShardID, from: NodeID, to: NodeID)
-        /// Nil stands for "no owner".
+        /// The slots have changed their owner. Nil stands for "no owner".
         case slotsChanged(SlotSet, from: ShardID?, to: ShardID?)
         /// The leader has changed, as far as this node knows. Nil stands for "no known leader".
         case leaderChanged(from: NodeID?, to: NodeID?)
         /// The health of a member has changed, as this node observes it.
         case healthChanged(NodeID, from: MemberHealth, to: MemberHealth)
-        /// Nil stands for a job that has just been created.
+        /// The status of a job has changed. `from` is nil if the job has just been created.
         case jobChanged(JobID, from: Job.Status?, to: Job.Status)
         case jobProgressed(JobID, from: String, to: String)
         case keysFlushed(KeyFlush)
     }
 
-    /// The position in the event stream. An observation has the end of the last entry that was
-    /// applied before it.
+    /// The position in the event stream. An event that this node observed itself, such as a change
+    /// of health, is placed at the end of the last log entry applied before it.
     package let position: EventPosition
     /// When the leader made the entry, or this node the observation, in milliseconds since 1970.
     package let time: Int64

@@ -17,7 +17,8 @@ package struct EventHistory: Sendable {
     package private(set) var end: EventPosition
     /// The kept events, ascending by position.
     package private(set) var events: [ClusterEvent] = []
-    /// How often the state was replaced as a whole. No events describe such a step.
+    /// How often the whole state was replaced, for example by a snapshot. Such a replacement
+    /// produces no events.
     package private(set) var restarts = 0
     /// The first entry of each term that is known, ascending.
     private var terms: [LogPosition]

@@ -29,7 +29,8 @@ struct EventSubjects: Sendable {
 }
 
 extension ClusterEvent.Change {
-    /// The effects of one entry. They depend on nothing but the two states.
+    /// Returns the changes that one log entry has made, by comparing the states before and after
+    /// it.
     ///
     /// Nodes come before the slots that they get, so that a reader knows every shard that is named.
     static func decided(from old: EventSubjects, to new: EventSubjects) -> [Self] {
@@ -37,7 +38,8 @@ extension ClusterEvent.Change {
             + jobs(from: old, to: new) + failovers(from: old, to: new) + flushes(from: old, to: new)
     }
 
-    /// The observations between two views of one node.
+    /// Returns the changes that this node has observed itself between two of its views of the
+    /// cluster: a change of cluster, of leader, or of a member's health.
     package static func observed(from old: ClusterView, to new: ClusterView) -> [Self] {
         guard old.state.id == new.state.id else {
             return [.clusterChanged(from: old.state.id, to: new.state.id)]

@@ -54,7 +54,8 @@ extension ClusterEngine {
         view.lastJoining = state.archivesStreams ? evidence.joinings[shard.id] : nil
         view.streamEnd = evidence.streamEnd(of: shard)
         if let trail = trail(of: shard) {
-            // In `sync` the in-sync set alone decides.
+            // The lag limit applies only to asynchronous replication. With `sync` durability, any
+            // in-sync replica may be promoted.
             if !isSynchronous(shard) {
                 view.leastOffset = trail.offset(before: state.settings.lagMax)
             }
@@ -110,7 +111,8 @@ extension ClusterEngine {
         return report.applied >= state.settings.revision
     }
 
-    /// See ``FailoverController/View/missingSince``.
+    /// Returns since when the shard's primary has not been alive according to gossip. Nil unless
+    /// replication is asynchronous and some replica is alive.
     private func missingSince(of shard: Shard) -> Instant? {
         guard state.settings.durability == .async, process(of: shard.primary) == nil,
             shard.replicas.contains(where: { process(of: $0) != nil })
@@ -236,7 +238,8 @@ extension ClusterEngine {
 
     // MARK: Members
 
-    /// The leader asks how far the data of this node goes, and wants it to pause.
+    /// Handles the leader's request, during a failover, that this node pause its commands and
+    /// replication and report its replication offset.
     mutating func quiesceRequested(
         _ request: QuiesceRequest, as id: UInt64, by peer: PeerIdentity?, at now: Instant
     ) {
@@ -283,7 +286,8 @@ extension ClusterEngine {
         participant.primaryFound(at: now)
     }
 
-    /// Clients and replication go on, in whatever role this node has now.
+    /// Resumes client commands and replication after a failover pause, in whatever role this node
+    /// has now.
     mutating func resumeData(at now: Instant) {
         participant.resume(isPrimary: leaseKey != nil, at: now)
         holder.forgetOldLease(at: now)

@@ -1,9 +1,9 @@
 @_spi(Mutants) import EmberCluster
 import WireCodec
 
-/// A step of the leader on the way to another primary for a shard.
+/// An action that the leader takes during a failover.
 enum FailoverStep: Equatable, Sendable {
-    /// Pause the member's data, and ask how far it goes.
+    /// Pause the member's commands and replication, and ask for its replication offset.
     case quiesce(NodeID, QuiesceRequest)
     /// End the member's pause, because the attempt was given up.
     case resume(NodeID, ShardID)
@@ -39,14 +39,15 @@ struct FailoverController: Sendable {
         let isAppended: Bool
         /// Whether clients hear of a write only when every member of the in-sync set has it.
         var isSynchronous = false
-        /// ``FailoverPlan/Situation/isSyncOrdered``.
+        /// Whether `sync` durability is configured, even if the primary has not applied it yet.
         var isSyncOrdered = false
         /// Whether a primary refuses writes while no replica is in sync.
         var requiresReplicas = false
         /// Whether the log has a change of the in-sync set that is not applied. The old primary may
         /// apply it before the failover, and acknowledge writes that a dropped member lacks.
         var isInSyncSetPending = false
-        /// Where the present history began. Data of the previous history is valid up to there.
+        /// The replication position at which the current primary took over. Data from the previous
+        /// primary is valid up to there.
         let fork: StreamPosition?
         let wallClock: Int64
         /// Why automatic failover is off for the shard; nil if it is on.
@@ -55,18 +56,18 @@ struct FailoverController: Sendable {
         var nodes = OrderedTable<ClusterNode>()
         /// Replicas below this offset were too far behind when the primary was last heard.
         var leastOffset: UInt64 = 0
-        /// The reports of the primary; nil if this leader has not heard it.
+        /// The primary's recently reported replication offsets; nil if this leader has none.
         var trail: StreamTrail?
-        /// ``FailoverPlan/Situation/streamEnd``.
+        /// The final replication position of the dead primary, if its witness has reported it.
         var streamEnd: StreamPosition?
         /// When this node learned that the primary's process has ended.
         var endedAt: Instant?
         /// The applied cluster state; set only while an attempt is under way.
         var state: ClusterState?
-        /// Since when the primary has been missing, if a replica is alive that may meet the
-        /// ``CatchUpRule``.
+        /// Since when the primary has been missing; nil unless a live replica might be promoted
+        /// although it is not in sync (see ``CatchUpRule``).
         var missingSince: Instant?
-        /// The last open slot of the shard that this process has seen close.
+        /// The end of the shard's last manual slot migration that this process has seen.
         var closing: CatchUpRule.Closing?
         /// The longest ``EngineSettings/restartWait`` of the shard's members.
         var restartWait = Duration.zero
@@ -76,7 +77,7 @@ struct FailoverController: Sendable {
         var alive: [NodeID] = []
         /// Whether the primary gets more time, although its lease has expired.
         var isExcused = false
-        /// ``ClusterSettings/stallAllowance``.
+        /// The time that is added to handover timeouts to allow for stalls of the machines.
         var stallAllowance = Duration.zero
     }
 
@@ -107,7 +108,7 @@ struct FailoverController: Sendable {
     /// The time between two attempts, in which the old primary may renew its lease.
     private static let pause = Duration.milliseconds(300)
 
-    /// ``EngineSettings/restartWait``.
+    /// How long to wait, after a whole shard has restarted, for members that may have more data.
     private let restartWait: Duration
     private var attempts = OrderedTable<FailoverAttempt>()
     /// Primaries that have come back as other processes and ask for their shards.
@@ -314,7 +315,8 @@ struct FailoverController: Sendable {
             phase: cause == .requested ? .releasing : .fencing)
     }
 
-    /// Why the primary certainly serves nothing any more; nil while it may.
+    /// Returns the proof that the primary has stopped serving: its process has ended, or its lease
+    /// has expired. Nil while it may still serve.
     private func fence(in view: View, at now: Instant) -> FailoverAccount.Fence? {
         if view.hasEnded || returned[view.shard.id]?.hasProof == true { return .ended }
         if Mutant.fenceSkipped.isPlanted { return .expired }
@@ -362,8 +364,8 @@ struct FailoverController: Sendable {
         guard isLate || isGraceful && (view.hasEnded || hasRestarted) else {
             return ask([primary], &attempt, at: now)
         }
-        // If the primary is fenced, let an automatic failover begin without a pause. That one may
-        // choose any replica, and another than the named one may have the most data.
+        // If the primary certainly serves no more, let an automatic failover begin without delay.
+        // Unlike the requested one, it may choose whichever replica has the most data.
         defer { if isFenced { pauses[attempt.id] = nil } }
         return give(
             up: attempt,
@@ -374,8 +376,8 @@ struct FailoverController: Sendable {
                 """), at: now)
     }
 
-    /// Begins to collect the replicas' reports, now that the old primary is fenced. The replicas
-    /// stop taking its effects.
+    /// Begins to collect the replicas' offsets, now that the old primary certainly serves no more.
+    /// The replicas stop applying its writes.
     private mutating func collect(
         _ attempt: inout FailoverAttempt, behind fence: FailoverAccount.Fence, in view: View,
         at now: Instant
@@ -484,7 +486,7 @@ struct FailoverController: Sendable {
 }
 
 extension FailoverController.View {
-    /// The end of the primary's data when it was last heard.
+    /// The primary's last reported replication position.
     fileprivate var lastHeard: StreamPosition? {
         trail.map { StreamPosition(history: shard.primarySince, offset: $0.end) }
     }

@@ -18,7 +18,7 @@ struct SkipWatch: Sendable {
 
     private var gaps: [ShardID: Gap] = [:]
 
-    /// Whether the gap should be recorded now.
+    /// Returns whether to record in the log now that the shard is without a primary.
     ///
     /// - Parameter reason: Why the shard has no serving primary; nil while it has one.
     mutating func isDue(
