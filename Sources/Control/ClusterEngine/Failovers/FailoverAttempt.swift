@@ -41,7 +41,7 @@ struct FailoverAttempt: Identifiable, Sendable {
     /// The number of this attempt's first request to a member. Answers to lower numbers belong to
     /// earlier attempts and are outdated, because the members have resumed since.
     var firstRequest: UInt64?
-    /// Whether the entry was proposed.
+    /// Whether the log entry that promotes the successor has been proposed.
     var isProposed = false
 
     /// Whether the successor has everything that the primary had when it handed over.
@@ -57,14 +57,16 @@ struct FailoverAttempt: Identifiable, Sendable {
         let reports = view.ready.compactMap { answers[$0]?.report }.filter(\.isComplete)
         // A primary that has come back may have the only keys.
         if reports.isEmpty, missing.contains(view.shard.primary) { return true }
-        // The shard may need a member that has restarted or is not listed yet. Late answers are
-        // discarded, so a member behind a slow link would miss the short wait of every attempt.
+        // Without a usable successor so far, wait longer for any live member, even one that has
+        // restarted or is not in sync. Late answers are discarded, so a member behind a slow link
+        // would otherwise miss the short wait of every attempt.
         let needsSuccessor =
             mode != .unsafe && !hasReadySuccessor(in: view) && !hasIntactPrimary(in: view)
         let mayAnswer = missing.contains { $0 == view.shard.primary || view.alive.contains($0) }
         if needsSuccessor, mayAnswer { return true }
         guard missing.contains(where: view.ready.contains) else { return false }
-        // A silent replica leaves the in-sync set, and a successor without one refuses writes.
+        // A replica that does not answer is dropped from the in-sync set. Wait for it if the new
+        // primary would otherwise have no replica in sync, and so refuse writes.
         let staying = view.shard.inSync.count { answers[$0.node]?.report.isComplete == true }
         if view.requiresReplicas, staying < 2 { return true }
         // A silent replica may still be executing acknowledged writes that the others lack (see

@@ -22,7 +22,8 @@ struct FailoverBarrier: Sendable {
     /// When the last barrier entry was proposed that is committed and past its grace time.
     private var passedAt = Instant.zero
 
-    /// Whether an entry must be proposed for a lease that has expired at this instant.
+    /// Whether the leader must first propose an empty entry, to test that the log still commits,
+    /// before it acts on a lease that expired at `leaseEnd`.
     func isNeeded(after leaseEnd: Instant) -> Bool {
         if case .idle = phase { !isPassed(after: leaseEnd) } else { false }
     }

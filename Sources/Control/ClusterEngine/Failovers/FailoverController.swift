@@ -315,8 +315,7 @@ struct FailoverController: Sendable {
             phase: cause == .requested ? .releasing : .fencing)
     }
 
-    /// Returns the proof that the primary has stopped serving: its process has ended, or its lease
-    /// has expired. Nil while it may still serve.
+    /// Returns the proof that the primary has stopped serving; nil while it may still serve.
     private func fence(in view: View, at now: Instant) -> FailoverAccount.Fence? {
         if view.hasEnded || returned[view.shard.id]?.hasProof == true { return .ended }
         if Mutant.fenceSkipped.isPlanted { return .expired }

@@ -30,7 +30,7 @@ struct FailoverParticipant: Sendable {
     private struct Pause {
         let id: DataPauseID
         var question: Question
-        /// How far the data goes; nil until the data is quiesced.
+        /// This node's replication position; nil until commands and replication have stopped.
         var report: StreamReport?
         let until: Instant
     }
@@ -45,7 +45,7 @@ struct FailoverParticipant: Sendable {
     private static let leaseTimeout = Duration.seconds(1)
 
     private var pause: Pause?
-    /// When the first attempt of the series began.
+    /// When clients began to wait: the start of the first of several consecutive failover attempts.
     private var waitingSince = Instant.zero
     /// When the last attempt ended; zero if it has found a primary.
     private var lastEnd = Instant.zero
@@ -72,15 +72,16 @@ struct FailoverParticipant: Sendable {
         return shards[request.shard]?.primarySince != request.primarySince
     }
 
-    /// - Returns: Whether the question repeats that of the present pause. Otherwise it needs a new
-    ///   pause.
+    /// - Returns: Whether the leader's request repeats the one that caused the current pause.
+    ///   Otherwise the caller must begin a new pause.
     mutating func repeated(_ question: Question) -> Bool {
         guard pause?.question.request == question.request else { return false }
         pause?.question = question
         return true
     }
 
-    /// Replaces the present pause, if there is one: the leader may ask again with another target.
+    /// Begins a pause for the leader's request. It replaces any current pause, because the leader
+    /// may ask again with another target offset.
     mutating func beginPause(for question: Question, as id: DataPauseID, at now: Instant) {
         let isNewSeries = lastEnd == .zero || lastEnd.advanced(by: Self.clientTimeout) <= now
         if pause == nil, isNewSeries { waitingSince = now }

@@ -5,10 +5,10 @@ import WireCodec
 /// ShardReplication/DESIGN.md): a pure function of the members' reports.
 ///
 /// A successor must be in the in-sync set that the log lists, or meet the ``CatchUpRule``, and have
-/// whole data of the last primary's history. Of these the one with the most data wins; among equals
-/// the one with the best `SuccessorRank`, then one in the zone of the last primary. After a restart
-/// of everything there may be none. Then all nodes of the set are waited for, and the one with the
-/// most data wins.
+/// a complete copy of the last primary's data up to some offset. Of these the one with the most
+/// data wins; among equals the one with the best `SuccessorRank`, then one in the zone of the last
+/// primary. After a restart of everything there may be none. Then all nodes of the set are waited
+/// for, and the one with the most data wins.
 ///
 /// A member that has restarted with the data on its disk may lack writes that others have. It is
 /// chosen at once only if it certainly lacks nothing. Otherwise the plan waits for all nodes of the
@@ -17,7 +17,8 @@ import WireCodec
 /// more data of the same history. Only an operator can choose a member with damaged files, and no
 /// member with less data is chosen in its place.
 struct FailoverPlan: Equatable, Sendable {
-    /// The report of a member. Its data has not changed since.
+    /// A member's report of its replication position. The member has been paused since, so the
+    /// report is still current.
     struct Answer: Equatable, Sendable {
         let process: NodeProcess
         let report: StreamReport
@@ -42,7 +43,8 @@ struct FailoverPlan: Equatable, Sendable {
         var isRequested = false
         /// Whether the primary has stopped by itself and reported how far its data goes.
         var hasHandedOver = false
-        /// The end of the last history, where the present one began; nil if it is not known.
+        /// The replication position at which the current primary took over from its predecessor;
+        /// nil if it is not known.
         var fork: StreamPosition?
         /// The members of the cluster, with their promotion rules and zones.
         var nodes = OrderedTable<ClusterNode>()
@@ -67,9 +69,10 @@ struct FailoverPlan: Equatable, Sendable {
     /// The report of the next primary; nil while no member can become the primary.
     let successor: Answer?
     let inSync: [InSyncMember]
-    /// Bytes of the old primary's effects that the successor lacks. Nil when nobody knows the end
-    /// of the primary's stream: it may have executed more than anybody has received, and its disk
-    /// may have lost some. It is 0 in `sync` if the successor has all that clients know of.
+    /// The bytes of the old primary's replication stream that the successor lacks. Nil if the end
+    /// of that stream is unknown: the primary may have executed more than any replica received, and
+    /// its disk may have lost some. It is 0 with `sync` durability if the successor has every
+    /// acknowledged write.
     let lostBytes: UInt64?
     /// The silent nodes that the failover waits for, because they may have more data than those
     /// that have answered.
@@ -107,7 +110,8 @@ struct FailoverPlan: Equatable, Sendable {
             return
         }
         let chosen = InSyncMember(node: best.node, boot: successor.process.boot)
-        // A member that names a history which the successor does not know needs a new copy.
+        // Leave out a member that has followed a later primary than the successor has, because it
+        // needs a full sync.
         let others = judged.filter {
             $0.node != best.node && $0.isWhole && $0.offset <= best.offset
                 && $0.history <= best.history
@@ -146,7 +150,8 @@ struct FailoverPlan: Equatable, Sendable {
     private static func loss(
         of best: Judged, among judged: [Judged], in situation: Situation
     ) -> UInt64? {
-        // The best one has at least as much as any other that is fit.
+        // If any eligible member has all acknowledged writes, so does the successor, because it has
+        // the most data among them.
         let isPromiseKept = judged.contains { $0.isFit && situation.hasAll($0.answer) }
         if situation.isSynchronous, best.isFit, isPromiseKept { return 0 }
         guard let report = best.answer?.report, report.isComplete, let position = report.position,
@@ -162,8 +167,9 @@ private struct Judged {
     let node: NodeID
     let answer: FailoverPlan.Answer?
     let verdict: FailoverCandidate.Verdict
-    /// The history in which its data ends. A replica names the history of its primary as soon as it
-    /// follows, also before it has reached the fork.
+    /// The tenure of the primary that wrote the member's latest data. The member's report can name
+    /// a later one, because a replica names its new primary before it has caught up to the point of
+    /// the failover.
     private let reachedHistory: Revision
     private let isFormerPrimary: Bool
     private let preference: SuccessorRank
@@ -191,8 +197,8 @@ private struct Judged {
         guard answer.report.isComplete, let position = answer.report.position else {
             return .incomplete
         }
-        // A member that has not synced with the last primary yet still has a prefix of that
-        // primary's data, if its position is before the fork.
+        // A member that still follows the previous primary has a prefix of the last primary's data,
+        // if its position is before the point at which the last primary took over.
         let isBeforeFork = situation.fork?.contains(position) ?? false
         guard position.history == situation.shard.primarySince || isBeforeFork else {
             return .otherHistory
@@ -217,7 +223,7 @@ private struct Judged {
     var isWhole: Bool { verdict == .fit || verdict == .forbidden }
     var isAvailable: Bool { answer != nil && verdict != .notNamed && verdict != .forbidden }
 
-    /// Data of a newer history is better than more data of an older one.
+    /// The sort key for successors. Data from a later primary beats more data from an earlier one.
     private var rank: (Int, Revision, UInt64, Revision) {
         let hasData = answer.map { $0.report.isComplete || $0.report.isDamaged } ?? false
         return (hasData ? 1 : 0, reachedHistory, offset, history)
@@ -227,7 +233,7 @@ private struct Judged {
         if isFit != other.isFit { return isFit }
         if Mutant.leastDataWins.isPlanted, rank != other.rank { return rank < other.rank }
         if rank != other.rank { return rank > other.rank }
-        // Nothing changes for clients when the old primary goes on.
+        // On a tie, prefer the old primary, so that clients need not be redirected.
         if isFormerPrimary || other.isFormerPrimary { return isFormerPrimary }
         if preference != other.preference { return preference < other.preference }
         return isInPrimaryZone == other.isInPrimaryZone ? node < other.node : isInPrimaryZone
@@ -252,26 +258,30 @@ extension FailoverPlan.Situation {
         return answer.report.position
     }
 
-    /// The nodes that the shard waits for although some member could lead it.
+    /// Returns the silent nodes that the failover must wait for, although a candidate exists,
+    /// because they may have more data.
     fileprivate func awaited(by judged: [Judged]) -> [NodeID] {
         // If the primary has lost its files, a silent node may have the only copy.
         let isOnlyCopy = judged.first?.answer?.report.lacksFiles == true
         let isGivenUp = mustHaveAll || isOnlyCopy ? mode == .unsafe : isLate || isRequested
-        // The best one has at least as much as any other.
+        // Wait for nobody if an eligible member has enough data, because the successor has at least
+        // as much.
         guard !isGivenUp, !hasEnough(judged) else { return [] }
         let promised = shard.inSync.map(\.node)
-        // A replica outside the set may have the most. A primary that is away is waited for anyway.
+        // After restarts, a replica outside the in-sync set may have the most data, so wait for
+        // those too until the timeout.
         let isOpen = !isLate && (hasReturned || !judged.contains(where: \.isFit))
         let others = isOpen ? shard.replicas.filter { !promised.contains($0) } : []
         return (promised + others).filter { answers[$0] == nil }
     }
 
-    /// A replica outside the in-sync set that has more than the fit members, if all of these may
-    /// have lost their last writes. Its data contains theirs, and so the keys of every migration.
+    /// Returns a replica outside the in-sync set that has more data than the eligible members, if
+    /// all of those may have lost their last writes in a restart. It is safe to promote because its
+    /// data contains theirs, including the keys of every migration.
     fileprivate func unlisted(among judged: [Judged]) -> Judged? {
         guard let fit = judged.first, fit.isFit, !hasEnough(judged) else { return nil }
-        // The verdict `notInSync` implies that the data is of the last primary's history, or ends
-        // before that history's fork.
+        // The offsets are comparable: the verdict `notInSync` implies that the replica's data is a
+        // prefix of the last primary's.
         return judged.first {
             $0.verdict == .notInSync && $0.offset > fit.offset && !forbids($0.node)
         }
@@ -301,8 +311,8 @@ extension FailoverPlan.Situation {
         return !answer.report.isRecovered || shard.inSync.contains(member)
     }
 
-    /// Whether the data has everything that the member has acknowledged as the process that the log
-    /// names, or as a later one.
+    /// Whether the member still has every write that it has acknowledged while in sync: either it
+    /// is current from replication, or its disk has kept those writes across its restart.
     fileprivate func hasAll(_ answer: FailoverPlan.Answer?) -> Bool {
         guard let answer else { return false }
         let kept = answer.report.keptBoot
@@ -311,9 +321,9 @@ extension FailoverPlan.Situation {
                 && shard.inSync.contains { $0.node == answer.process.id && $0.boot <= kept }
     }
 
-    /// How the next in-sync set lists a member. A process that may lack writes is not named before
-    /// it has caught up with the successor. Until then the set keeps the member's former process,
-    /// so that the next failover does not trust the data either.
+    /// Returns the member's entry in the in-sync set after the failover. A restarted process that
+    /// may lack writes is not listed until it has caught up with the successor. The set keeps the
+    /// member's former process instead, so that the next failover does not trust the data either.
     fileprivate func member(
         _ answer: FailoverPlan.Answer?, behind successor: FailoverPlan.Answer
     ) -> InSyncMember? {
@@ -324,8 +334,8 @@ extension FailoverPlan.Situation {
         return shard.inSync.first { $0.node == answer.process.id }
     }
 
-    /// The primary that has handed over, if it has nothing that its successor lacks. It takes over
-    /// again should the successor stop at once.
+    /// Returns the in-sync entry for the old primary after a handover; nil if it has writes that
+    /// its successor lacks. The entry lets it take over again if the successor fails at once.
     fileprivate func formerMember(behind successor: Judged) -> InSyncMember? {
         guard hasHandedOver, !hasReturned, let answer = answers[shard.primary],
             answer.report.isComplete, let position = answer.report.position,
@@ -341,7 +351,7 @@ extension FailoverPlan.Situation {
         mode != .unsafe && node != shard.primary && nodes[node]?.promotion == .mustNot
     }
 
-    /// Whether a member that is not fit may be the next primary if nobody is.
+    /// Whether an ineligible member may be promoted when no eligible one exists.
     fileprivate var takesAnybody: Bool {
         if mode == .unsafe { return true }
         // Wait for the primary's report: it may have the only copy of the keys, and may have missed

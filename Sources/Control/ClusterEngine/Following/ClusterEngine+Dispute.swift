@@ -9,8 +9,8 @@ package import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// Another node has another topology at this node's revision. The leader knows which one is
-    /// right.
+    /// Handles a report that another node has a different topology at the same revision. This node
+    /// asks the leader, whose topology decides which one is right.
     mutating func topologyDiffers(from node: NodeID, _ hint: TopologyHint, at now: Instant) {
         outbox.log(.topologyDiffers(node, hint))
         follower.voteVeto.report(node, at: now)
@@ -43,7 +43,8 @@ extension ClusterEngine {
         saveSnapshot()
     }
 
-    /// Ends the dispute, because this node has the leader's state now.
+    /// Notes that this node's state no longer differs from the leader's, so that it may serve
+    /// again.
     mutating func disputeResolved() {
         follower.endDispute()
         outbox.log(.topologyRepaired(revision: state.revision))
@@ -65,7 +66,8 @@ extension ClusterEngine {
         return state
     }
 
-    /// An entry was applied, so the leader's state may be usable now.
+    /// Replaces this node's diverged state with the copy fetched from the leader, once this node
+    /// has applied the log up to that copy's index.
     mutating func resolveDisputeIfDue(at now: Instant) {
         guard let remedy = follower.dispute?.remedy, remedy.index <= applied else { return }
         resolveDispute(with: remedy.state, at: remedy.index, at: now)

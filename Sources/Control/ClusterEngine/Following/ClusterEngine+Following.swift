@@ -37,8 +37,9 @@ extension ClusterEngine {
         return end > now && !(isPulling && follower.isSourceUrgent)
     }
 
-    /// When a learner stops counting on the leader; nil for a voter. The leader does not notify a
-    /// learner that it removes from the group, so missing heartbeats are the only sign.
+    /// When a Raft learner, without a further heartbeat, assumes that the leader no longer sends it
+    /// entries; nil for a voter. The leader does not notify a learner that it removes from the
+    /// group, so missing heartbeats are the only sign.
     var learnerFeedEnd: Instant? {
         guard !raft.isLeader, !raft.configuration.voters.contains(local.raftID) else { return nil }
         return raft.lastHeardLeader?.advanced(by: settings.raft.heartbeatInterval * 3 / 2)
@@ -65,8 +66,8 @@ extension ClusterEngine {
         outbox.ask(.topology(request), as: id, to: address)
     }
 
-    /// The node to ask for entries or a state. In a dispute it must be the leader. For ordinary
-    /// catch-up other nodes are preferred, to spare the leader.
+    /// Returns the node to ask for entries or a snapshot. If this node's state has diverged, that
+    /// must be the leader. For ordinary catch-up other nodes are preferred, to spare the leader.
     private mutating func pullSource() -> NodeAddress? {
         if follower.dispute != nil { return leader.flatMap { address(of: $0) } }
         if let source = follower.source { return source }
@@ -120,8 +121,9 @@ extension ClusterEngine {
         guard let snapshot = follower.gather(chunk, byteLimit: limit),
             let whole = decodeState(snapshot.bytes, from: peer)
         else { return }
-        // During a dispute this node fetches no entries. Unless the leader sends them, it would
-        // never reach the index of a later state, so it installs that state as a snapshot.
+        // While its state differs from the leader's, this node fetches no entries. Unless the
+        // leader sends them, it would never reach the index of a later state, so it installs that
+        // state as a snapshot.
         let isLater = chunk.point.index > applied && !isFed(at: now)
         if follower.dispute == nil || isLater {
             raft.learn(snapshot, at: now)
@@ -132,7 +134,8 @@ extension ClusterEngine {
 
     // MARK: While the disk hangs
 
-    /// See ``TopologyPreview``.
+    /// While this node's disk hangs, fetches the latest cluster state from a peer, so that clients
+    /// are still redirected correctly. See ``TopologyPreview``.
     mutating func previewTopology(at now: Instant) {
         follower.preview.forget(through: state.revision)
         guard disk.isHanging || overdueFsync != nil else {
@@ -218,7 +221,8 @@ extension ClusterEngine {
         return outgoingState(for: request)?.chunk(for: request)
     }
 
-    /// The state that is being sent, or the present one.
+    /// Returns the snapshot to send for this request: the cached one if it suits, or else a new one
+    /// of the current state.
     mutating func outgoingState(for request: SnapshotRequest) -> SnapshotSource? {
         if let source = stateMachine.snapshots.source(for: request, term: { raft.term(at: $0) }) {
             return source

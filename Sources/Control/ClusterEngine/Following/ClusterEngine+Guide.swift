@@ -39,7 +39,8 @@ extension ClusterEngine {
     /// wakes from a freeze does not know yet that it was replaced, finds all leases expired, and
     /// would pause every shard.
     ///
-    /// Only recent news counts, because the term can go back when a quorum is forced.
+    /// Only a recently confirmed term counts, because terms can go back when an operator forces a
+    /// new quorum.
     func knowsLeader(after term: Term, at now: Instant) -> Bool {
         term < (isFed(at: now) ? raft.term : guide.hint?.term ?? .zero)
     }
@@ -77,13 +78,14 @@ extension ClusterEngine {
         outbox.reply(.standing(standing(applied: shown, at: now)), as: id, to: peer)
     }
 
-    /// Handles another node's standing: its leader, its term and its applied index.
+    /// Handles another node's report of its leader, its term and its applied index.
     mutating func standingHeard(
         _ standing: NodeStanding, from peer: PeerIdentity, at now: Instant
     ) {
         let speaker = state.nodes[peer.node]?.raftID
         let isLeader = speaker != nil && speaker == standing.leader?.rawValue
-        // This node has the only vote, so another leader has another log.
+        // An operator has forced this node to be the only voter, so any other leader means a split
+        // brain.
         if isForcedSoleVoter {
             let namesOther = standing.leader != nil && standing.leader != local.raftID
             splitBrain.answered(by: peer.node, namingOtherLeader: namesOther, at: now)
@@ -95,8 +97,9 @@ extension ClusterEngine {
             guide.isolation.hasNoLeader(RaftID(speaker), at: now)
         }
         if isLeader { compareTopology(with: standing.hint, of: peer, at: now) }
-        // A voter that the leader feeds needs no more. A learner goes on, because it may just have
-        // been removed from the group, and the leader announces a failover only once.
+        // A voter that gets heartbeats from the leader has no need to fetch entries. A learner goes
+        // on, because it may just have been removed from the Raft group, and the leader announces a
+        // failover only once.
         guard !isFed(at: now) || learnerFeedEnd != nil else { return }
         if !isFed(at: now), let leader = standing.leader,
             guide.named(leader, in: standing.term, at: now)
@@ -168,7 +171,7 @@ extension ClusterEngine {
         return members
     }
 
-    /// Some other node that this one has heard of.
+    /// Returns the address of a random other node that this one knows; nil if there is none.
     mutating func anybody() -> NodeAddress? {
         let others = state.nodes.count - (state.nodes[local.id] == nil ? 0 : 1)
         if others > 0 {

@@ -8,7 +8,8 @@ import RaftConsensus
 /// elected one. If they could not, no other node has a newer topology than this one.
 struct IsolationWatch: Sendable {
     private(set) var isIsolated = false
-    /// When a leader was last known, or could not exist.
+    /// When this node last knew the leader, or knew that the other voters could not have elected
+    /// one.
     private var certainAt: Instant?
     private var uncertainAt = Instant.zero
     /// When each member last said that it has no leader.

@@ -1,7 +1,8 @@
 import EmberCluster
 import RaftConsensus
 
-/// The leader as other nodes name it, for a node that does not hear the leader itself.
+/// Tracks who the leader is according to other nodes, for a node that gets no heartbeats from the
+/// leader itself.
 ///
 /// Only nodes that hear the leader name it, so a leader that is gone is soon named by nobody.
 struct LeaderGuide: Sendable {
@@ -20,7 +21,8 @@ struct LeaderGuide: Sendable {
     private var isMissingReported = false
     /// Whether no leader has been heard of for a lease length, as of the last check.
     private(set) var isLeaderMissing = true
-    /// Impairments that the leader cannot commit, and until when its last message about them holds.
+    /// The impaired members that the leader has announced directly because it cannot commit them to
+    /// the log, and when that announcement expires.
     private(set) var announcement: (impairments: OrderedTable<Impairment>, end: Instant)?
     var isolation = IsolationWatch()
 

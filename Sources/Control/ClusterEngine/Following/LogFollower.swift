@@ -2,8 +2,8 @@ import EmberCluster
 import RaftConsensus
 import WireCodec
 
-/// Follows the log on a node that no leader sends entries to (see "One Raft group" in
-/// ClusterEngine/DESIGN.md).
+/// Fetches committed log entries from peers, on a node to which the Raft leader does not replicate
+/// (see "One Raft group" in ClusterEngine/DESIGN.md).
 ///
 ///     content ──later revision heard──▶ waiting (0–50 ms) ──▶ asking one node ──┐
 ///        ▲                                 ▲                                     │
@@ -42,7 +42,7 @@ struct LogFollower: Sendable {
     private(set) var failureCount = 0
     private var parts = StateAssembler()
     private(set) var dispute: Dispute?
-    /// The member that disputes this node's topology.
+    /// Denies this node's vote to a member that has reported a different topology.
     var voteVeto = VoteVeto()
     var preview = TopologyPreview()
     /// How long an answer may take before somebody else is asked. Each late answer doubles it, so
@@ -74,8 +74,8 @@ struct LogFollower: Sendable {
     ) -> Bool {
         guard index > committed, index > wanted || isUrgent else { return false }
         if !isPulling(committed: committed) {
-            // Clear what the last pull has left. It never ended if the leader sent the entries
-            // first.
+            // Reset the state of the previous fetch. It is left over if the leader sent those
+            // entries before the fetch completed.
             isSourceUrgent = false
             dropRequest()
             dropState()
@@ -175,7 +175,7 @@ struct LogFollower: Sendable {
         return true
     }
 
-    /// Bytes of a whole state that have arrived.
+    /// The number of bytes of a snapshot that have been received so far.
     var gatheredByteCount: Int { parts.byteCount }
 
     /// Notes that an answer has brought progress. The same node is asked again at once, unless
@@ -194,7 +194,7 @@ struct LogFollower: Sendable {
         dropState()
     }
 
-    /// Entries have come, so the whole state is not needed any more.
+    /// Discards a partly received snapshot, for example because log entries have arrived instead.
     mutating func dropState() { parts = StateAssembler() }
 
     /// - Returns: The whole state, when this was its last part.
@@ -213,7 +213,8 @@ struct LogFollower: Sendable {
         notBefore = now
     }
 
-    /// The leader's state has come, for an index that is not applied here yet.
+    /// Keeps the leader's state, which will replace this node's diverged one, until this node has
+    /// applied the log up to `index`.
     mutating func keepRemedy(_ state: ClusterState, at index: LogIndex) {
         dispute?.remedy = (index, state)
     }

@@ -6,7 +6,8 @@ import RaftConsensus
 struct SnapshotShelf: Sendable {
     /// Whether a snapshot is being written. The next one waits for it.
     private(set) var isSaving = false
-    /// Whether the last snapshot is of a wrong state.
+    /// Whether the last saved snapshot holds a state that was found to differ from the leader's,
+    /// and must be replaced.
     private(set) var isWrong = false
     /// The bytes of the entries that were applied after the last snapshot began.
     private(set) var newByteCount = 0
@@ -36,8 +37,8 @@ struct SnapshotShelf: Sendable {
 
     mutating func asked(at now: Instant) { askedAt = now }
 
-    /// The kept state, if it can serve this request. That is so if the receiver has begun to fetch
-    /// it, or if it is at least as new as requested and the log still has the entries after it.
+    /// Returns the cached outgoing snapshot if it suits this request: the receiver has begun to
+    /// fetch it, or it is at least as new as requested and the log still has the entries after it.
     func source(
         for request: SnapshotRequest, term: (LogIndex) -> Term?
     ) -> SnapshotSource? {

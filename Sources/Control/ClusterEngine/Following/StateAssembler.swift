@@ -1,7 +1,7 @@
 import RaftConsensus
 import WireCodec
 
-/// Puts a whole state together from the parts that other nodes send.
+/// Reassembles a snapshot of the cluster state from the chunks that other nodes send.
 struct StateAssembler: Sendable {
     private var incoming: SnapshotToInstall?
     private var incomingChecksum = SnapshotChecksum()

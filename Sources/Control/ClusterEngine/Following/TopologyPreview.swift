@@ -2,7 +2,8 @@ import EmberCluster
 import RaftConsensus
 import WireCodec
 
-/// A newer state than this node can apply, because the disk of its log hangs or is full.
+/// Holds a newer cluster state, fetched from a peer, while this node cannot apply log entries
+/// because its disk hangs or is full.
 ///
 /// An entry is applied only when it is durable here. A former primary with such a disk would go on
 /// claiming its slots, and its clients would never find the successor. So it fetches the whole

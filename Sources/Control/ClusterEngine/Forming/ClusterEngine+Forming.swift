@@ -91,9 +91,9 @@ extension ClusterEngine {
             """)
     }
 
-    /// The error for a meeting with this node while it is a waiting founder; nil otherwise. The
-    /// meeting would make it a member, and the other founders would follow it into a cluster that
-    /// they have not founded.
+    /// The error for a `CLUSTER MEET` or join request while this node is a founder that waits for
+    /// the others; nil otherwise. The request would make it a member, and the other founders would
+    /// follow it into a cluster that they have not founded.
     func refusalOfMeeting(at now: Instant) -> ClusterError? {
         guard refusalWhileBlank != nil, !founders.ownPositions(local.id, at: now).isEmpty else {
             return nil
@@ -136,7 +136,8 @@ extension ClusterEngine {
         }
     }
 
-    /// Shows founders with an empty disk that their cluster exists.
+    /// Contacts the founders that seem to be missing, so that one which has lost its disk learns
+    /// that its cluster exists and does not found another.
     private mutating func remindFounders(at now: Instant) {
         guard raft.isLeader || lacksLeader(at: now) else { return }
         let alive = raft.isLeader ? state.nodes.filter { isAlive($0.id) } : []
@@ -222,15 +223,16 @@ extension ClusterEngine {
 
     private mutating func promise(_ attempt: FoundingAttempt, at now: Instant) {
         guard !calls.hasEngineChange else { return }
-        // A join that was allowed by the former promise must not go on.
+        // Cancel any join that was begun for an earlier founding attempt, because the new promise
+        // rules it out.
         joiner.dropConfirmations()
         proposeInternally(.formation(.promise(attempt)), at: now)
     }
 
     // MARK: 4) Enrolling, 5) joining
 
-    /// Handles a blank node's request to be listed as a newcomer. Returns nil until there is a
-    /// decision, and the node then asks again.
+    /// Handles the request of a node without a cluster to be listed as a new member. Returns nil
+    /// until there is a decision, and the node then asks again.
     private mutating func enroll(
         _ peer: PeerIdentity, _ status: FormationStatus, as own: FormationStatus, at now: Instant
     ) -> Enrollment? {
@@ -267,7 +269,8 @@ extension ClusterEngine {
                 the cluster uses a different keyspace; start this node with --keyspace \(keyspace)
                 """)
         }
-        // Such a node would serve the cluster's keys to anybody.
+        // Refuse a node without a bootstrap token, because it would serve the cluster's keys
+        // without authentication.
         if own.isClosedByFile, !status.isClosedByFile {
             return .unsupported(
                 """
@@ -301,7 +304,8 @@ extension ClusterEngine {
         if case .refused(let error) = enrollment {
             return founders.refused(by: peer.cluster, error)
         }
-        // The node may have promised another attempt since it has asked, or be about to.
+        // Check again that the join is allowed: since this node asked, it may have promised to join
+        // another founding attempt, or be about to.
         guard formationStage.isBlank, !calls.hasEngineChange,
             case .join(let contacts) = foundingStep(at: now), contacts.contains(peer)
         else { return }

@@ -25,7 +25,7 @@ extension ClusterEngine {
 
     // MARK: The founders
 
-    /// The members that are alive and have arrived, in the order of the list.
+    /// The members that are alive and have completed their join, in the order of `--founders`.
     private var gatheredFounders: [ClusterNode] {
         func rank(_ node: ClusterNode) -> (Int, String) {
             (settings.forming.position(of: node.address) ?? .max, node.address.description)
@@ -67,7 +67,7 @@ extension ClusterEngine {
         return forming.keyspace == .slots ? .layOut(groups) : .layOutDatabases(groups[0])
     }
 
-    /// Says why the cluster has no layout yet, as a clause.
+    /// Explains why the cluster's first shards have not been created yet, for use in a message.
     var gatheringBlocker: String {
         if let refusal = state.refusal(ofChoosing: settings.forming.keyspace) {
             return "the founders cannot form their cluster: \(refusal)"

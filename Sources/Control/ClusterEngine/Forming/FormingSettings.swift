@@ -19,19 +19,21 @@ package struct FormingSettings: Sendable {
     /// value of the founder that is the leader counts.
     package var writesSpec = true
 
-    /// How long all founders must be blank before they found a cluster. Default 3 s: the other
-    /// members of a cluster that they have forgotten contact them once a second. Lower: founders
-    /// that have all lost their disks may make a second cluster. Higher: forming takes longer.
+    /// How long all founders must have been without a cluster before they found one. Default 3 s:
+    /// if the founders have lost their disks, surviving members of their old cluster contact them
+    /// once a second. Lower: such founders may make a second cluster. Higher: forming takes longer.
     package var graceTime: Duration = .seconds(3)
 
     package init() {}
 
     package var isOn: Bool { !founders.isEmpty }
 
-    /// The position of the founder that begins attempts. The order of the list does not change it.
+    /// The index in ``founders`` of the node that coordinates the founding. It is the one whose
+    /// address sorts first, so that all nodes agree whatever the order of their lists.
     var coordinator: Int? { founders.indices.min { name(at: $0) < name(at: $1) } }
 
-    /// FNV-1a of the sorted list.
+    /// An FNV-1a hash of the sorted founder addresses, by which nodes check that they have the same
+    /// list.
     var digest: UInt64 {
         founders.indices.map(name).sorted().joined(separator: ",").utf8
             .reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }

@@ -1,7 +1,8 @@
 import EmberCluster
 import WireCodec
 
-/// Holds the recent answers of the founders. It is only in memory.
+/// Holds the recent answers of the founders, which are the nodes listed in `--founders`. It is only
+/// in memory.
 ///
 /// An answer is dated by when its request was sent. Otherwise a delayed "I have no cluster" could
 /// seem fresh long after that founder has joined one.
@@ -12,9 +13,9 @@ struct FounderPoll: Sendable {
         let askedAt: Instant
     }
 
-    /// Time between two polls of a blank node.
+    /// How often a node that is not in a cluster yet polls the founders.
     static let interval = Duration.milliseconds(200)
-    /// Time between two polls of a member.
+    /// How often a node that is already in a cluster polls the founders.
     static let memberInterval = Duration.seconds(1)
     /// A member that has not heard of a leader for this long polls the founders. It is not
     /// configurable, because ``FormingSettings/graceTime`` on the founders must be longer.
@@ -33,7 +34,8 @@ struct FounderPoll: Sendable {
     /// The latest answer of each founder, by its position in the list.
     private var answers: [Answer?]
     private var failures: [ReachFailure?]
-    /// A member of a cluster that has contacted this node. The last request of a round is for it.
+    /// A member of an existing cluster that has contacted this node. Each poll asks it too, after
+    /// the founders.
     private var visitor: Answer?
     /// When a member that is no founder has last contacted this node.
     private var survivorHeardAt: Instant?
@@ -44,7 +46,7 @@ struct FounderPoll: Sendable {
     private(set) var refusal: (cluster: ClusterID, error: ClusterError)?
     /// Since when all founders have been ready to found a cluster.
     private var unanimousSince: Instant?
-    /// The result of the latest poll, as a clause.
+    /// Why the cluster has not formed as of the latest poll, for use in a message.
     var blocker = "the nodes listed in --founders have not been contacted yet"
     private var logged: (text: String, at: Instant)?
 
@@ -120,7 +122,8 @@ struct FounderPoll: Sendable {
 
     func failure(at position: Int) -> ReachFailure { failures[position] ?? .unanswered }
 
-    /// The positions at which a peer has answered lately. There should be one at most.
+    /// Returns the indexes in the list of founders under which this peer has recently answered.
+    /// More than one means that the list names the node twice.
     func positions(of peer: NodeID, at now: Instant) -> [Int] {
         answers.indices.filter { fresh(answers[$0], at: now)?.peer.node == peer }
     }

@@ -1,7 +1,8 @@
 @_spi(Mutants) import EmberCluster
 import WireCodec
 
-/// The next step of a blank node. It is a pure function of the founders' answers.
+/// Decides the next step of a node that is not in a cluster yet: wait, join a cluster, or found
+/// one. It is a pure function of the answers of the nodes in `--founders`.
 struct FoundingRule {
     enum Step: Equatable {
         /// Wait. The text is a clause that gives the reason.
@@ -12,7 +13,7 @@ struct FoundingRule {
         case begin(FoundingAttempt)
         /// This node is the coordinator, and asks the founders to promise its attempt.
         case collect
-        /// All founders have promised.
+        /// All founders have promised to join this attempt, so the coordinator may commit to it.
         case decide(FoundingAttempt)
 
         var isOfCoordinator: Bool {
@@ -83,7 +84,8 @@ struct FoundingRule {
                 + "--force-new-configuration if most voters have lost their disks")
     }
 
-    /// Whether the coordinator has decided the attempt that this node has promised.
+    /// Whether this node may join the coordinator, which is so once the coordinator has committed
+    /// to the same founding attempt that this node has promised to join.
     private func mayFollow(_ answer: FounderPoll.Answer) -> Bool {
         guard answer.status.stage == .decided, answer.peer.node != identity.node,
             own.mismatch(with: answer.status) == nil

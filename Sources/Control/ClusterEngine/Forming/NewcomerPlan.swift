@@ -14,9 +14,9 @@
 struct NewcomerPlan {
     let state: ClusterState
     let alive: Set<NodeID>
-    /// The shards with slots, and the lost shards whose recovery has not given their slots away.
-    /// Such a shard gets its slots back if the recovery ends early, so its members must stay: one
-    /// of their disks may be attached again.
+    /// The shards that have slots, plus the lost shards whose recovery from the archive has not yet
+    /// reassigned their slots. Such a shard gets its slots back if the recovery ends early, so its
+    /// members must stay: one of their disks may be attached again.
     private let serving: Set<ShardID>
 
     init(state: ClusterState, alive: Set<NodeID>) {
@@ -74,8 +74,8 @@ struct NewcomerPlan {
 
     // MARK: Replacing
 
-    /// Newcomers whose predecessors have come back and taken the address. No later newcomer would
-    /// remove them.
+    /// The replacement nodes that are obsolete, because the node that they replaced has returned
+    /// and taken its address back. Nothing else would remove them.
     private var displaced: [ClusterNode] {
         state.formation.newcomers.compactMap { state.nodes[$0.id] }.filter { node in
             isReplaced(node.id) && !alive.contains(node.id) && isDispensable(node, isFirst: false)
@@ -118,8 +118,8 @@ struct NewcomerPlan {
         return removable.map { .removeNode($0.id) } ?? .formation(.finish(node.id))
     }
 
-    /// Whether the shard has all members that the spec gives it, so that the planner would take
-    /// another one out again. The planner then removes the predecessor too.
+    /// Whether the shard already has as many live members as the spec asks for. The autopilot would
+    /// then remove an added replica again, and it removes the replaced node by itself.
     private func isRepaired(_ shard: Shard) -> Bool {
         guard let spec = state.shapingSpec, serving.contains(shard.id) else { return false }
         let staying = ([shard.primary] + shard.replicas).count {
@@ -128,14 +128,16 @@ struct NewcomerPlan {
         return staying >= state.copyCount(by: spec)
     }
 
-    /// Moves a replica, so that the members of a shard without slots end in one shard again.
+    /// Returns a command that moves one replica, so that the replacement node and the other members
+    /// of its predecessor's slotless shard end up in one shard again.
     private func reunion(of node: ClusterNode, replacing former: ClusterNode) -> ClusterCommand? {
         // Move nothing while slots are unassigned, because the replicas may have their keys and the
         // shard may get them back. Otherwise the replicas have no keys to serve.
         guard state.slots.isComplete, let old = state.shards[former.shard], isEmpty(old),
             let own = state.shards[node.shard], own.id != old.id
         else { return nil }
-        // No failover may be possible there, so the replicas come to the newcomer.
+        // The replaced node is still the old shard's primary, and a failover may be impossible. So
+        // move its replicas to the newcomer's shard.
         if old.primary == former.id {
             guard own.primary == node.id || isEmpty(own), isOpen(own) else { return nil }
             return old.replicas.first.map { .replicate($0, own.id, expecting: own.epoch) }

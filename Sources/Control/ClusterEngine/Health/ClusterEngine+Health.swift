@@ -23,14 +23,15 @@ extension ClusterEngine {
     /// Says what the Redis clients of this node experience (see "Health is what clients experience"
     /// in RESPAdapter/DESIGN.md).
     package mutating func clients(have symptoms: ClientProblem.Symptoms) {
-        // A node that an interrupted recovery has left fenced looks well to gossip.
+        // An interrupted quorum recovery can leave this node unable to serve, while gossip sees it
+        // as alive. So report that clients are locked out.
         meter.clientSymptoms = isFenced ? symptoms.union(.lockedOut) : symptoms
     }
 
     /// Says how much processor time all threads of this process have used since its start.
     package mutating func processor(hasRunFor time: Duration) { meter.processorTime = time }
 
-    /// Call this at the end of each turn.
+    /// Samples this node's disk, CPU and replication health. Call this after each batch of inputs.
     mutating func measureHealth(at now: Instant) {
         meter.nextSample = .distantFuture
         guard !isSilent, !local.isAdopting, !local.hasLeft, !dataPath.isLoading else { return }
@@ -70,8 +71,8 @@ extension ClusterEngine {
         outbox.ask(.health(meter.report), as: 0, to: address(of: leader))
     }
 
-    /// The age of this node's fsync, if it is overdue. The node shows this by itself, because the
-    /// log may be on the same disk.
+    /// How long this node's fsync has been running, if it is overdue. The node reports this in its
+    /// own status, because the Raft log may be on the same stuck disk and unable to record it.
     var overdueFsync: Duration? {
         let age = meter.report.fsyncAge
         let isOverdue = age >= healthLimits.threshold(of: .fsyncOverdue) && !disk.isFull
@@ -85,7 +86,8 @@ extension ClusterEngine {
     mutating func measureLinks(at now: Instant) {
         guard meter.links.expirePings(healthLimits, at: now), !local.hasLeft else { return }
         let peers = measuredPeers
-        // Each packet to a suspect must carry the accusation, so only gossip talks to it.
+        // Send no extra pings to a suspected node. Each packet to it must carry the suspicion, so
+        // that it can refute it, and only gossip's packets do.
         let suspects = peers.filter { !isAlive($0) }
         for ping in meter.links.beginRound(to: peers, skipping: suspects, healthLimits, at: now) {
             sendBare(.ping(sequence: ping.sequence, target: ping.peer), to: ping.peer, at: now)
@@ -124,7 +126,7 @@ extension ClusterEngine {
     /// Sends a gossip packet without rumors. Each rumor is sent only a few times, and the extra
     /// pings would use all of those up on one peer.
     private mutating func sendBare(_ body: GossipPacket.Body, to node: NodeID, at now: Instant) {
-        // The packet must not overtake those that gossip has made earlier in this turn.
+        // Send gossip's pending packets first, so that this packet does not overtake them.
         drainGossip(at: now)
         guard let address = state.nodes[node]?.address, address != .none else { return }
         let packet = GossipPacket(

@@ -97,9 +97,10 @@ extension ClusterEngine {
         endRounds(at: now)
     }
 
-    /// All leases depend on the leader, so an impaired one hands leadership to a healthy voter.
-    /// So does a leader whose clock would give holds and probations the wrong dates.
-    /// An attempt stops proposals for an election timeout, so there is one in a window at most.
+    /// Transfers leadership to a healthy voter if this leader is impaired, because all leases
+    /// depend on it. It also does so if its clock is so far off that the autopilot's waiting
+    /// periods would be misdated. An attempt blocks proposals for an election timeout, so there is
+    /// at most one per health window.
     mutating func resignIfImpaired(at now: Instant) {
         let own = state.impairments[local.id]
         // A leader that cannot reach its own primary must resign too, because that primary would
@@ -133,8 +134,9 @@ extension ClusterEngine {
 }
 
 extension ClusterState {
-    /// The smallest clock skew that misleads the planner, in milliseconds. Less than this is small
-    /// compared with a repair wait, a probation or a hold.
+    /// The clock skew, in milliseconds, from which a node should not run the autopilot. A smaller
+    /// skew is negligible against the autopilot's waiting periods, such as the wait before a
+    /// repair.
     private static let plannerSkewLimit: UInt64 = 10_000
 
     fileprivate func misleadsPlanner(_ node: NodeID) -> Bool {
@@ -144,8 +146,9 @@ extension ClusterState {
 }
 
 extension Impairment {
-    /// Whether another node would be a better voter. The log has a reserve on a full disk, and Raft
-    /// itself reacts when that is used up.
+    /// Whether this impairment slows down Raft, so that another node would be a better voter. A
+    /// full disk does not count: the log has reserved space, and Raft itself reacts when that is
+    /// used up.
     var slowsConsensus: Bool {
         !isWidespread && cause != .outOfSync && cause != .primaryLostKeys && cause != .diskFull
     }

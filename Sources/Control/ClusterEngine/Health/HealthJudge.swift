@@ -13,7 +13,7 @@
 /// The cause `primaryLostKeys` protects a replica from the autopilot. So it needs no confirmation,
 /// and it stays in the log while the replica is down.
 struct HealthJudge: Sendable {
-    /// The leader's knowledge besides the reports.
+    /// What the leader knows about the cluster apart from the members' health reports.
     struct Situation: Sendable {
         let state: ClusterState
         let limits: HealthLimits
@@ -44,8 +44,9 @@ struct HealthJudge: Sendable {
 
     var hasReports: Bool { !members.isEmpty }
 
-    /// The longest lease that at least two members need; zero if there is none. A single sick node
-    /// should lose its shard, and not delay the failovers of all others.
+    /// The lease length that the members' stalls call for: the second longest that any member
+    /// reports, or zero. The longest is ignored, because raising the lease for a single sick node
+    /// would delay the failovers of all shards.
     var neededLease: Duration {
         let needs = members.map(\.report.neededLease).sorted(by: >)
         if Mutant.oneNodeRaisesLease.isPlanted { return .milliseconds(needs.first ?? 0) }
@@ -60,7 +61,7 @@ struct HealthJudge: Sendable {
         members[node] = member
     }
 
-    /// The impairments that the log should have.
+    /// Evaluates the health reports, and returns the impaired members that the log should list.
     mutating func judge(_ situation: Situation, at now: Instant) -> OrderedTable<Impairment> {
         let oldest = now.advanced(by: .zero - situation.limits.window)
         members.removeAll { $0.heardAt < oldest || situation.downSince[$0.id] != nil }
@@ -79,7 +80,8 @@ struct HealthJudge: Sendable {
             let clear = found.flatMap {
                 $0.measured >= situation.limits.threshold(of: $0.cause) ? $0.cause : nil
             }
-            // When a common fault ends, the last node to recover must not seem to stand out.
+            // Keep a fault marked as widespread while it subsides. Otherwise the last node to
+            // recover would be blamed as if it alone had the fault.
             let staysWidespread =
                 known?.isWidespread == true && (clear == nil || member.widespreadAt == nil)
             // Replication problems never count as widespread: even if no replica can follow the
@@ -243,9 +245,11 @@ struct HealthJudge: Sendable {
         _ node: NodeID, like cause: Impairment.Cause, _ limits: HealthLimits
     ) -> Bool {
         guard let report = members[node]?.report else { return false }
-        // A long stall spoils only one interval, so the median hides it.
+        // Check recent stalls too: a long stall affects only one measurement interval, so the
+        // reported median hides it.
         if cause == .cpuStarved, report.isStalling { return true }
-        // The same bad disk shows as either, depending on the role and the persistence.
+        // Treat both disk symptoms as one: a bad disk shows as an overdue fsync or as slow writes,
+        // depending on the node's role and persistence settings.
         let ofDisk: [Impairment.Cause] = [.fsyncOverdue, .diskSlow]
         return (ofDisk.contains(cause) ? ofDisk : [cause]).contains {
             limits.isSymptom(report[$0], of: $0)

@@ -4,7 +4,7 @@
 
 package import EmberCluster
 
-/// The activity of the key files' writer, whether or not clients wait for it.
+/// The disk activity of the writer that persists the keys, whether or not clients wait for it.
 package struct KeyDiskActivity: Hashable, Sendable {
     /// When the fsync began that is under way; nil if none is.
     package var flushingSince: Instant?
@@ -33,7 +33,7 @@ struct HealthMeter: Sendable {
         var isReplicationStalled = false
     }
 
-    /// The time that one cause has cost.
+    /// Tracks what share of each interval was lost to one cause, such as a slow disk.
     private struct Share: Sendable {
         var lost = Duration.zero
         private var recent = RecentValues()
@@ -74,7 +74,7 @@ struct HealthMeter: Sendable {
     private static let expectedDiskRate = 25e6
 
     var links = LossMeter()
-    /// When the engine must have a turn to take a sample. The periodic tasks need not run for it.
+    /// When the engine must next wake to take a sample. The periodic tasks need not run for it.
     var nextSample = Instant.distantFuture
     /// The CPU time that all threads have used since the process started.
     var processorTime = Duration.zero
@@ -103,10 +103,10 @@ struct HealthMeter: Sendable {
 
     // MARK: Inputs
 
-    /// The engine has asked for a tick at this instant.
+    /// Notes when the engine is due to wake next. Waking much later counts as CPU starvation.
     mutating func expectTurn(by deadline: Instant) { nextTurn = deadline }
 
-    /// Takes one sample. The engine calls this in each turn.
+    /// Takes one sample. The engine calls this after each batch of inputs.
     mutating func take(_ sample: Sample, _ limits: HealthLimits, at now: Instant) {
         let gap = max(.zero, last?.at.duration(to: now) ?? .zero)
         last = Totals(

@@ -31,7 +31,7 @@ struct LossMeter: Sendable {
     /// The pings that one round sends on each link.
     private static let pingsPerRound = 5
     private static let roundsPerInterval = 5
-    /// So many rounds follow the last loss, at most.
+    /// The most rounds of extra pings that are sent after the last lost ping.
     private static let earnedRoundLimit = 8
 
     private var links = OrderedTable<Link>()
@@ -40,14 +40,16 @@ struct LossMeter: Sendable {
     private var earnedRounds = 0
     private var nextRound = Instant.zero
 
-    /// Whether the ping with this number is of a round, and not of gossip.
+    /// Whether this sequence number belongs to one of the meter's extra pings, and not to a gossip
+    /// probe.
     static func isExtra(_ sequence: UInt64) -> Bool { sequence >= firstSequence }
 
     mutating func gossipPinged(_ peer: NodeID, sequence: UInt64, at now: Instant) {
         unanswered.append(Ping(peer: peer, sequence: sequence, sentAt: now))
     }
 
-    /// Ignores an answer that is late or repeated, or that a helper has passed on.
+    /// Records the answer to a ping. An answer that is late, repeated, or relayed by another node
+    /// is ignored.
     mutating func answered(_ sequence: UInt64, by peer: NodeID) {
         guard let index = unanswered.firstIndex(where: { $0.sequence == sequence }),
             unanswered[index].peer == peer
@@ -112,7 +114,8 @@ struct LossMeter: Sendable {
     ///   the packets.
     mutating func endInterval() -> [HealthReport.Link] {
         links.updateAll { link in
-            // One lost ping is a large share of a few, and may be chance.
+            // Ignore a single lost ping: among so few it would be a large percentage, and it may be
+            // chance.
             let count = link.lostCount + link.answeredCount
             link.recent.add(link.lostCount > 1 ? link.lostCount * 100 / count : 0)
             link.lostCount = 0

@@ -6,8 +6,9 @@ package import EmberCluster
 import GossipProtocol
 import RaftConsensus
 
-/// The voters, the copies and the memory that a cluster has after a step, when the leader has
-/// reacted to it. A node that is down now stays down, and a new replica is not in sync yet.
+/// Predicts the cluster's voters, copies of the data and memory use after a step, once the leader
+/// has reacted to it. It assumes that a node that is down now stays down, and that a new replica is
+/// not in sync yet.
 package struct Impact: Sendable {
     package enum Step: Sendable {
         /// Applies a log entry. An entry that the log would refuse changes nothing.
@@ -17,10 +18,12 @@ package struct Impact: Sendable {
         /// Completes these moves and all running ones. The weights are the sizes of the slots in
         /// bytes.
         case move(MigrationPlan, weights: SlotWeights? = nil)
-        /// Steps of the planner, one after the other.
+        /// Applies these changes of shard membership in order.
         case changeMembers([MemberChange])
 
-        /// The step to compare this one with: what happens anyway.
+        /// The step to compare this one with. For a migration it completes only the migrations that
+        /// are running already, so that their risks are not blamed on the new one. Nil for other
+        /// steps, which are compared with the present state.
         package var baseline: Step? {
             if case .move = self { .move(MigrationPlan([])) } else { nil }
         }
@@ -73,7 +76,7 @@ package struct Impact: Sendable {
         (voterCount, voterReaches) = projection.voters
     }
 
-    /// The live voters that the best leader would reach.
+    /// The number of live voters that the best-connected voter reaches directly, itself included.
     package var liveVoterCount: Int { voterReaches.first ?? 0 }
 
     package var hasQuorum: Bool { liveVoterCount > voterCount / 2 }
@@ -190,7 +193,8 @@ private struct Projection {
         return (voters.count, reaches(live))
     }
 
-    /// The voter controller chooses anew when the nodes that may vote change. It prefers live ones.
+    /// Predicts the voters that the leader will choose after the set of eligible nodes has changed.
+    /// It prefers live nodes.
     ///
     /// It never promotes a node that is down, and never grows the group to an even size. So after a
     /// quorum recovery, two survivors of six members have one voter, and not five.
@@ -205,7 +209,8 @@ private struct Projection {
         }
         let count = max(1, min(target, pool.count))
         let live = pool.map(\.id).filter(isUp)
-        // With more candidates than votes, it is not known yet whose links will count.
+        // With more live candidates than voters, it is not known yet which will vote, so assume
+        // that none of their links is cut.
         return (count, live.count > count ? Array(repeating: count, count: count) : reaches(live))
     }
 

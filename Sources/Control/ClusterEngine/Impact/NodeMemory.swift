@@ -25,7 +25,8 @@ package struct NodeMemory: Hashable, Sendable {
     package var diskRoom: Int?
     /// The limit in force.
     package var limit: Limit
-    /// The limit of the node's own options. It holds while the cluster's settings have none.
+    /// The limit from the node's own start options. It applies while the cluster's settings have
+    /// none.
     package var ownLimit: Limit
 
     /// A store is full above this part of its limit, because the next write may not fit.

@@ -5,7 +5,7 @@ package import EmberCluster
 
 /// One way in which a change leaves the cluster worse than it was.
 package struct Risk: Hashable, Sendable {
-    /// The name of its blocker; nil if it is only a warning.
+    /// The code of the blocker that this risk causes; nil if it is only a warning.
     package let code: Blocker.Code?
     package let subject: String
     /// The risk in words, as one clause.
@@ -37,7 +37,8 @@ extension Impact {
         return impact(of: step).risks(since: impact(of: step.baseline))
     }
 
-    /// All that is worse than before. Shards with the same risk are named together.
+    /// Returns each way in which this impact is worse than `before`. Shards with the same risk are
+    /// named in one message.
     package func risks(since before: Impact) -> [Risk] {
         let wanted = max(1, before.wantedReplicaCount)
         var found: [(risk: ShardRisk, shards: [ShardID])] = []
@@ -181,7 +182,8 @@ private enum ShardRisk: Equatable {
         if case .expiresKeys(let seconds) = self { seconds >= 10 } else { self == .evictsKeys }
     }
 
-    /// The rest of a clause that begins with one or more shards.
+    /// The text that follows the shard names in the risk's message, such as "would have no replica
+    /// in sync".
     var predicate: String {
         switch self {
         case .losesLastCopy:
@@ -212,7 +214,7 @@ private struct ShardChange {
     let before: Impact
     let after: Impact
     let shard: Impact.ShardState
-    /// The number of in-sync replicas from which there is no warning.
+    /// The number of in-sync replicas that a shard should have. Dropping below it gives a warning.
     let wanted: Int
 
     private var former: Impact.ShardState? { before.shards[shard.id] }
@@ -280,7 +282,8 @@ private struct ShardChange {
             let isTighter = shard.primary == former?.primary && new.room < old.room
             return isTighter ? .refusesWrites(.memoryFull) : nil
         }
-        // The members of a full cache all hover around their limit, whichever is the primary.
+        // With the same slots and limit, report no eviction: all members of a full cache hover
+        // around the limit, so a small difference between them is noise.
         if shard.slots == former?.slots, new.limit == old.limit { return nil }
         return new.excess > old.excess || new.excess > 0 && old.isFull ? .evictsKeys : nil
     }

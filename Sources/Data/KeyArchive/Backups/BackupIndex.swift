@@ -10,8 +10,8 @@ package struct BackupIndex: Hashable, Sendable {
     /// When the backup started and finished, in Unix milliseconds.
     package var startedAt: Int64 = 0
     package var finishedAt: Int64 = 0
-    /// The objects with the keys. Each slot is in one part, an open slot in two halves, and a slot
-    /// without an owner in none.
+    /// The objects with the keys. Each slot is in one part. A slot that was in a manual migration
+    /// is in two (from its source and its target), and a slot without an owner is in none.
     package var parts: [BackupPart] = []
 
     package init(_ id: JobID, of cluster: ClusterID, state: SavedState) {
@@ -23,7 +23,8 @@ package struct BackupIndex: Hashable, Sendable {
     package var keyspace: KeyspaceKind { parts.first?.keyspace ?? .slots }
     /// The slots that the backup contains.
     package var slots: SlotSet { parts.reduce(SlotSet()) { $0.union($1.slots) } }
-    /// The number of keys. A key in both halves of an open slot counts twice.
+    /// The number of keys. A key that was backed up from both the source and the target of a
+    /// migration counts twice.
     package var keyCount: Int { parts.reduce(0) { min($0 + $1.keyCount, ArchiveCounts.limit) } }
     package var byteCount: Int { parts.reduce(0) { min($0 + $1.byteCount, ArchiveCounts.limit) } }
 }

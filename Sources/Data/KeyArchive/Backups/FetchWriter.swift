@@ -9,7 +9,8 @@ package final class FetchWriter {
     private let folder: BackupFolder
     private let location: ArchiveLocation
     private let id: UInt64
-    /// The source's half of an open slot. It becomes valid only once the target's half is written.
+    /// The part from the source shard of a slot in a manual migration. It becomes valid only once
+    /// the part from the target shard is written too.
     private var sourceHalf: BackupPart?
     /// The writer for the stream that is being received.
     package private(set) var stream: PartWriter

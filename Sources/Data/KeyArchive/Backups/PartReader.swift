@@ -1,7 +1,8 @@
 package import EmberCluster
 package import RDBFormat
 
-/// Reads the keys of a part, one slot at a time. Ascending slots cost the fewest requests.
+/// Reads the keys of one backup part (an object with the keys of some slots), one slot at a time.
+/// Reading the slots in ascending order needs the fewest requests.
 package final class PartReader {
     package let part: BackupPart
     private let object: ObjectReader
@@ -19,7 +20,7 @@ package final class PartReader {
         self.object = object
     }
 
-    /// The offset of the shard's stream at which the slot was read; 0 if that is not known.
+    /// Returns the shard's replication offset when the slot was backed up; 0 if that is not known.
     package func offset(of slot: HashSlot) -> UInt64 { entry(of: slot)?.offset ?? 0 }
 
     /// The slots that have keys.
@@ -105,8 +106,9 @@ package final class PartReader {
     }
 }
 
-/// Removes duplicates among the keys of an open slot, which a backup has in two halves. The
-/// source's half must come first, because its copy of a key wins, as it does in the cluster.
+/// Removes duplicate keys of a slot that was being migrated manually (was open) during the backup.
+/// The backup has two halves of such a slot, from the source and from the target. The source's half
+/// must come first, because its copy of a key wins, as it does in the cluster.
 package struct OpenSlotFilter {
     private let slots: SlotSet
     private var seen: [HashSlot: Set<[UInt8]>] = [:]
@@ -116,7 +118,7 @@ package struct OpenSlotFilter {
     /// - Parameter slots: The slots that come in two halves.
     package init(open slots: SlotSet) { self.slots = slots }
 
-    /// The keys that have not come before.
+    /// Returns the keys without those that the slot's other half has already supplied.
     package mutating func filter(_ keys: [ImportedKey], of slot: HashSlot) -> [ImportedKey] {
         guard slots.contains(slot) else { return keys }
         return keys.filter { key in

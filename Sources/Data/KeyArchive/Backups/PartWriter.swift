@@ -14,7 +14,7 @@ struct PartIndex: Hashable {
         /// The size of the slot's records before compression.
         var byteCount = 0
         var keyCount = 0
-        /// The offset of the shard's stream at which the keys were read; 0 if it is not known.
+        /// The shard's replication offset when the keys were read; 0 if it is not known.
         var offset: UInt64 = 0
     }
 
@@ -22,7 +22,8 @@ struct PartIndex: Hashable {
     var entries: [Entry] = []
 }
 
-/// Makes a part from the stream of a node's keys (`StreamMark.swift`).
+/// Writes one part of a backup (an object with the keys of some slots) from the stream of keys that
+/// a node sends. The stream's format is in `StreamMark.swift`.
 ///
 /// A node that saves its own keys and a client that fetches them both write through this.
 package final class PartWriter {
@@ -31,7 +32,7 @@ package final class PartWriter {
     private var part: BackupPart
     private var reader: StreamReader
     private var index = PartIndex()
-    /// The node has confirmed the slots below this one.
+    /// The node has confirmed that it has sent all keys of the slots below this number.
     private var confirmedEnd = 0
 
     /// - Parameters:
@@ -53,7 +54,7 @@ package final class PartWriter {
     /// Whether the node has confirmed all slots.
     package var isWhole: Bool { reader.isWhole }
 
-    /// The slots that the node has confirmed so far.
+    /// The slots for which the node has confirmed that it has sent all keys.
     package var confirmed: SlotSet {
         slots.intersection(SlotSet([SlotRange(start: 0, end: confirmedEnd - 1)].compactMap(\.self)))
     }
@@ -68,8 +69,8 @@ package final class PartWriter {
         self.reader = reader
     }
 
-    /// Uploads the received bytes, as far as they fill a part of the upload. After an error, call
-    /// ``abort()``.
+    /// Uploads the buffered bytes that fill whole parts of the multipart upload. After an error,
+    /// call ``abort()``.
     package func upload() async throws(ArchiveError) { try await object.upload() }
 
     /// Ends the object, whether the stream is whole or not. After an error, call ``abort()``.

@@ -1,7 +1,7 @@
 package import EmberCluster
 import RDBFormat
 
-/// Makes one RDB file of some parts, piece by piece. The same parts always give the same bytes.
+/// Streams parts of a backup as one RDB file. The same parts always give the same bytes.
 package final class RDBGenerator {
     private static let pieceByteCount = 1 << 20
 
@@ -15,11 +15,13 @@ package final class RDBGenerator {
     private var slots: ArraySlice<HashSlot> = []
     private var rest = 0
     private var reader: PartReader?
-    /// Only the records of open slots are parsed.
+    /// Parses the records of slots that were in a manual migration, to drop duplicate keys. All
+    /// other records are copied unparsed.
     private var parser = RDBStream()
     private var input = InputBytes(RDBFile.header(now: nil))
     private var halves: OpenSlotFilter
-    /// The number of keys in the file so far. A key in both halves of an open slot counts once.
+    /// The number of keys in the file so far. A key that was backed up from both the source and the
+    /// target of a migration counts once.
     package private(set) var keyCount = 0
 
     /// - Parameters:
@@ -78,8 +80,8 @@ package final class RDBGenerator {
 }
 
 extension BackupIndex {
-    /// The parts of each shard, ascending by its id. The target's half of an open slot follows the
-    /// source's half.
+    /// The backup's parts grouped by shard, in order of shard id. For a slot in a manual migration,
+    /// the part from the target directly follows the part from the source.
     package var partsByShard: [(shard: ShardID, parts: [BackupPart])] {
         let targets = parts.filter { $0.half == .target }
         var groups: [(shard: ShardID, parts: [BackupPart])] = []

@@ -16,13 +16,14 @@ package struct RestorePolicy: Sendable {
     /// The database that the operator has named, if any; see ``KeyMapping``.
     package var database: Database?
     package var onConflict = RestoreRequest.Conflict.refuse
-    /// See ``RestoreRequest/allowsEviction``.
+    /// Whether an empty cache is restored even though the keys are known not to fit, so that some
+    /// are evicted.
     package var allowsEviction = false
-    /// See ``RestoreRequest/closesSlots``.
+    /// Whether clients are refused access to the slots until the restore has succeeded.
     package var closesSlots = false
-    /// These are restored, whatever the default is.
+    /// Which of the users, functions and settings are restored, whatever the default is.
     package var added: [RestoredPart] = []
-    /// These are left out, whatever the default is.
+    /// Which of the users, functions and settings are left out, whatever the default is.
     package var skipped: [RestoredPart] = []
 
     package static let leftOpenWarning =
@@ -64,8 +65,8 @@ package struct RestorePolicy: Sendable {
                     must be 0, because both the backup and the cluster are sharded (keyspace slots)
                     """)
         }
-        // Require a database even if only one has keys, because finding that out may take a whole
-        // replay.
+        // The operator must name a database even if only one has keys, because finding that out
+        // could mean replaying all archived writes.
         guard database != nil || source != .databases || target != .slots else {
             throw .invalidArgument(
                 pointer: "/database",
@@ -115,7 +116,8 @@ package struct RestorePolicy: Sendable {
         }
     }
 
-    /// The warning for a restore with these complete counts; nil if it writes keys.
+    /// Returns a warning if the restore's final key counts show that it writes no keys; nil
+    /// otherwise.
     package static func noWritesWarning(for counts: ArchiveCounts) -> String? {
         guard counts.createdCount + counts.replacedCount == 0 else { return nil }
         return if counts.keptCount > 0 {

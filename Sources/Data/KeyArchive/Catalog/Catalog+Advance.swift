@@ -1,10 +1,10 @@
-// How the leader makes the next manifest from the last one, the log, and the runs that the
-// primaries report. All of it is pure.
+// The leader builds each manifest (a version of the catalog) from the last one, the Raft log, and
+// the runs of segments that primaries report. A base is a backup on which writes can be replayed.
 
 @_spi(Mutants) package import EmberCluster
 
 extension Catalog {
-    /// Turns this catalog into that of the next manifest.
+    /// Updates the catalog to its next version, which will be stored as the next manifest.
     ///
     /// - Parameters:
     ///   - state: The cluster state. Read it after the runs were reported, so that it has every job
@@ -66,7 +66,7 @@ extension Catalog {
         states.removeAll { $0.time >= end }
     }
 
-    /// Lists a backup whose index the location has.
+    /// Adds a backup to the catalog, once its index has been written to the archive.
     package mutating func add(_ index: BackupIndex, of job: ArchiveJob) {
         var backup = ListedBackup(index)
         backup.manifest = job.record.manifest
@@ -147,16 +147,15 @@ extension Catalog {
             stream.runs[last].run.knownEnd = 0
             stream.runs[last].run.knownTime = 0
         }
-        // Ignore the growth of the last span, unless it is still empty: its first times are news.
+        // Ignore the growth of the window, unless its last range was empty until now.
         if let last = spans.last, last.start <= last.end { bare.spans[spans.count - 1].end = .max }
         return bare
     }
 
     // MARK: The log
 
-    /// Notes the backups that have started, and splits each open run there. The segments before the
-    /// split are older than the backup, so retention can drop them once that backup is the oldest
-    /// base.
+    /// Notes the backups that have started, and splits each shard's current run of segments there,
+    /// so that retention can drop the older segments once that backup is the oldest one needed.
     private mutating func noteBackups(in state: ClusterState) {
         let jobs = state.archiveJobs.filter { $0.request.backup != nil }.map(\.id)
         running.removeAll { !jobs.contains($0.id) }
@@ -201,14 +200,14 @@ extension Catalog {
             streams.update(shard) { $0.awaited = tenure.revision }
         }
         let awaitsKeys = state.wasRecovering(tenure.slots, at: index)
-        // End the span during a recovery. If the lost node has come back, all streams continue, so
-        // nothing else would end it.
+        // Interrupt the restorable window while a lost shard is recovered. Nothing else would if
+        // the lost node has come back, because all shards then go on archiving.
         if awaitsKeys { isSpanOpen = false }
         tenures.append(
             ListedTenure(tenure: tenure, manifest: number, epoch: epoch, awaitsKeys: awaitsKeys))
     }
 
-    /// The shards of the last listed tenure of each slot. A shard may appear several times.
+    /// Returns the last recorded owners of these slots. A shard may appear several times.
     private func lastOwners(of slots: SlotSet) -> [ShardID] {
         var shards: [ShardID] = []
         var rest = slots
@@ -232,7 +231,7 @@ extension Catalog {
         for var stream in streams.elements {
             stream.isLive = isOn && state.shards[stream.id] != nil
             if state.shards[stream.id] == nil {
-                // Its last writes reach the archive only in the copies at the new owners.
+                // A removed shard's unarchived writes leave a gap in the restorable window.
                 if !stream.isCaughtUp { isSpanOpen = false }
                 stream.awaited = 0
             }
@@ -252,8 +251,8 @@ extension Catalog {
             stream.runs[last].run = run
             if run.segmentCount > head.segmentCount { stream.runs[last].manifest = number }
         } else {
-            // Ignore a run that does not continue the last listed one. Its primary notices that,
-            // and begins another run.
+            // Ignore a run of segments that does not follow the last listed one. Its primary
+            // notices that, and begins another run.
             guard run.basis == stream.head?.id ?? 0, run.manifest >= closingManifest else { return }
             begin(run, in: &stream, state)
         }
@@ -288,7 +287,7 @@ extension Catalog {
         stream.isOpen = true
     }
 
-    /// Begins a new epoch. A backup that was waiting for its streams can no longer become a base.
+    /// Records a gap in the archived writes. Backups still waiting for writes cannot become bases.
     private mutating func noteGap() {
         epoch = number
         isSpanOpen = false
@@ -299,14 +298,14 @@ extension Catalog {
 
     // MARK: The window
 
-    /// A backup becomes a base when the archive has each stream up to where it was read.
+    /// Enables point-in-time recovery from each backup whose concurrent writes are all archived.
     private mutating func coverBases() {
         for index in backups.indices {
             guard let base = backups[index].base, base.startTime == nil else { continue }
             let coverage = base.ends.map { streams[$0.history.shard]?.coverage(of: $0) ?? .lost }
             if coverage.contains(.lost) { backups[index].base = nil }
             guard coverage.allSatisfy({ $0 == .covered }) else { continue }
-            // A successor's run may not have come as far as the run before it.
+            // Take the latest time: a new primary's segments may end before its predecessor's.
             let runs = base.ends.flatMap { streams[$0.history.shard]?.runsSinceGap ?? [] }
             backups[index].base?.startTime = runs.map(\.run.knownTime).max()
             for end in base.ends {
@@ -332,9 +331,9 @@ extension Catalog {
         guard times.count == needed.count, let earliest = times.min(), let latest = times.max()
         else { return }
         if isSpanOpen, spans[spans.count - 1].startsFarAfter(latest) {
-            // The span's start came from a shard whose clock was ahead, and which lost its slots
-            // before it reported a corrected time. The base has that wrong time too, so the window
-            // needs a new base.
+            // The window's last range starts in the future: a shard's clock was ahead, and the
+            // shard lost its slots before it reported a corrected time. The base backup has that
+            // wrong time too, so a new backup is needed.
             noteGap()
         } else if isSpanOpen {
             var end = earliest
@@ -347,7 +346,7 @@ extension Catalog {
         }
     }
 
-    /// Begins a span, if the present epoch has a base.
+    /// Begins a new range (span) of the restorable window, if a base backup follows the last gap.
     ///
     /// The span starts at the time of the shard that is furthest ahead, because only then is every
     /// shard past whatever has ended the last span. It ends at the time of the shard that is
@@ -358,7 +357,7 @@ extension Catalog {
         guard let baseStart = base(at: .max - 1, in: epoch)?.base?.startTime else { return }
         if hasLeapt(over: reached) { dropTimes(from: reached.lowerBound) }
         let afterLastSpan = spans.last.map { $0.end + 1 } ?? .min
-        // Begin no span while a shard's clock is far behind the end of the window.
+        // Do not resume the window while a shard's clock is far behind the window's end.
         if TimeMark.isSetback(from: afterLastSpan, to: reached.lowerBound) { return }
         spans.removeAll { $0.end < $0.start }
         let start = max(baseStart, reached.upperBound, afterLastSpan)
@@ -395,8 +394,8 @@ extension Catalog {
         for stream in needed where !holders.contains(stream.id) {
             let limit = answering.contains(stream.id) ? slowLimit : silentLimit
             let known = stream.head?.knownTime ?? spans.last?.end ?? 0
-            // Also give up a silent shard whose clock was far ahead, because the others would take
-            // that long to pass its last mark.
+            // Also stop waiting for a silent shard whose clock was far ahead, because the others
+            // would take that long to pass its last timestamp.
             let isLostAhead =
                 !answering.contains(stream.id) && TimeMark.isSetback(from: known, to: reached)
             guard reached - known > limit || isLostAhead else { continue }
@@ -405,7 +404,7 @@ extension Catalog {
         }
     }
 
-    /// Stops treating a backup as a future base if it waits for the stream of a lost shard. It
+    /// Gives up point-in-time recovery from a backup that still needs a lost shard's writes. It
     /// would wait for ever, and no other backup would start meanwhile.
     private mutating func dropHopelessBases(in state: ClusterState, answering: [ShardID]) {
         let expected = neededStreams(in: state).map(\.id) + answering
@@ -438,8 +437,8 @@ extension Catalog {
         return streams.filter { $0.isLive && (holders.contains($0.id) || !$0.isCaughtUp) }
     }
 
-    /// Whether a backup that starts now would become a base, and one is needed: there is none, an
-    /// object was found damaged, or a replay over the last one would take long.
+    /// Whether to start a new base backup for point-in-time recovery now. One is needed if there is
+    /// none, an object was found damaged, or the last one is old or has many writes to replay.
     ///
     /// - Parameter interval: The age at which a base is replaced, in milliseconds.
     package func wantsBase(in state: ClusterState, interval: Int64, at now: Int64) -> Bool {
@@ -457,7 +456,7 @@ extension Catalog {
             .reduce(0) { min($0 + $1.byteCount, ArchiveCounts.limit) }
         let isOutdated = age >= interval || TimeMark.isSetback(from: last.finishedAt, to: now)
         let isReplayLong = replayed > max(4 * last.byteCount, 1 << 30)
-        // A busy cluster gets a base up to 24 times as often.
+        // With many writes to replay, back up early, but at most 24 times per interval.
         return isOutdated || (isReplayLong && age >= interval / 24)
     }
 }
@@ -470,9 +469,9 @@ extension RestorableSpan {
 }
 
 extension ShardStream {
-    /// How a new run follows this stream. The leader knows two causes of a gap that the run's
-    /// primary does not: a failover has lost writes that a base already has, or the new primary's
-    /// clock is far behind that of the last one.
+    /// Returns whether a new run of segments continues this stream or follows a gap. Two causes of
+    /// a gap are known only to the leader: a failover has lost writes that a base backup already
+    /// has, or the new primary's clock is far behind the old one's.
     fileprivate func origin(of run: StreamRun) -> StreamRun.Origin {
         let forksTooEarly = run.origin == .continuation && run.fork < floor
         let isSetBack = TimeMark.isSetback(from: runs.last?.run.knownTime ?? 0, to: run.startTime)

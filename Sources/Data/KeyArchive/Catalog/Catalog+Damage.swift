@@ -7,7 +7,7 @@
 
 @_spi(Mutants) package import EmberCluster
 
-/// An object that the scrubber could not read.
+/// An object that the scrubber, the leader's background check of the archive, could not read.
 package struct ArchiveDamage: Hashable, Sendable {
     package let object: String
     /// A clause that names the object and its fault.
@@ -57,7 +57,7 @@ package struct ScrubReport: Hashable, Sendable {
 }
 
 extension Catalog {
-    /// Takes over the scrubber's verdicts.
+    /// Records in the catalog which objects the scrubber has found damaged or intact.
     package mutating func apply(_ report: ScrubReport) {
         let number = number
         func dated(_ found: ArchiveDamage, after known: ArchiveDamage?) -> ArchiveDamage {
@@ -102,13 +102,14 @@ extension Catalog {
         return isAnswered ? nil : latest
     }
 
-    /// Whether there is damage that this backup does not make up for, so that a new base is needed.
+    /// Whether the archive has damage that this backup does not make up for, so that a new backup
+    /// is needed.
     func hasDamage(unrepairedBy backup: ListedBackup) -> Bool {
         guard let base = backup.base, !backup.isDamaged,
             damage.allSatisfy({ $0.manifest <= backup.manifest })
         else { return true }
         // A backup taken during a migration needs the segments since the migration began, which may
-        // include the damaged one. A new base helps only once no slot is moving.
+        // include the damaged one. A new backup helps only once no slot is moving.
         return quietManifest == number && streams.contains { $0.meetsDamage(at: .max, over: base) }
     }
 
@@ -137,7 +138,8 @@ extension Catalog {
     package var isWindowGrowing: Bool { isSpanOpen && isIntact(at: .max - 1, in: epoch) }
 
     private func intactParts(of span: RestorableSpan) -> [RestorableSpan] {
-        // Between two of these times, all moments need the same damaged objects.
+        // Split the range at each time where the objects that a restore needs may change. Each
+        // piece is then either wholly restorable or not at all.
         var changes = backups.compactMap(\.base?.startTime) + states.map(\.time)
         for listed in streams.flatMap(\.runs) {
             if let damage = listed.damage { changes += [damage.startTime, listed.run.last.time] }
@@ -167,8 +169,9 @@ extension Catalog {
 extension ShardStream {
     /// Whether a restore of this time would have to read a damaged segment.
     ///
-    /// The replay reads all runs after the base's anchor. An earlier run is read only to find the
-    /// shard's mark for the time. That happens if the shard's clock was ahead of the others.
+    /// The replay reads all segments since the base backup. Earlier segments are read only to find
+    /// the shard's stream position for the time, which happens if the shard's clock was ahead of
+    /// the others.
     func meetsDamage(at time: Int64, over base: ListedBackup.Base) -> Bool {
         var isBeforeGap = false
         for listed in runs.reversed() where listed.epoch <= base.epoch {

@@ -4,7 +4,7 @@
 
 package import EmberCluster
 
-/// The time of the keys that one shard brings to a restore.
+/// The point in time to which one shard's slots are restored.
 package struct ShardMoment: Hashable, Sendable {
     package let shard: ShardID
     package let slots: SlotSet
@@ -13,8 +13,9 @@ package struct ShardMoment: Hashable, Sendable {
 }
 
 extension Catalog {
-    /// Advances each shard's cut to the end of its archived data. The result has the time of the
-    /// newest shard, so that a restore takes the latest users.
+    /// Returns a restore in which each shard is replayed to the end of its own archived writes, and
+    /// not to a common time. (A shard's cut is where its replay stops.) The result has the time of
+    /// the newest shard, so that a restore takes the latest users.
     ///
     /// A migration needs no special rule: a slot is taken from its new owner only if that shard
     /// knew of the move at its cut. But a replay cannot follow a change of owners after a gap, so
@@ -23,8 +24,8 @@ extension Catalog {
     ///
     /// - Parameters:
     ///   - common: The reading at the end of the window, where all shards have a common time.
-    ///   - intactEnds: For damaged runs, the last mark before the damage. A shard stops before a
-    ///     damaged run that has none.
+    ///   - intactEnds: For each damaged run of segments, the last timestamp mark before the damage.
+    ///     A shard stops before a damaged run that has none.
     package func latestPerShard(
         after common: ArchiveReading, intactEnds: [ListedRun.ID: StreamCut] = [:]
     ) -> ArchiveReading {
@@ -37,8 +38,8 @@ extension Catalog {
             guard !held.contains(stream.id) else { return cut }
             return stream.lastCut(after: cut, in: epoch, intactEnds)
         }
-        // Each round resets one shard to its common cut. Its slots may then belong to an earlier
-        // receiver, which must be checked too.
+        // Each iteration moves one shard with half-restored slots back to the common time. Its
+        // slots may then belong to an earlier owner, which must be checked too.
         while let shard = unfinishedReceiver(at: cuts, after: common.cuts) {
             cuts = cuts.compactMap { cut in
                 cut.shard == shard ? common.cuts.first { $0.shard == shard } : cut
@@ -62,8 +63,9 @@ extension Catalog {
         }
     }
 
-    /// The latest time at which the shard's data was still that of the cut. An idle shard archives
-    /// no marks, but its run records how long nothing has changed.
+    /// Returns the latest time at which the shard's data was still the same as at this point of its
+    /// replication stream. An idle shard archives no timestamp marks, but the catalog records how
+    /// long nothing has changed.
     func knownTime(at cut: StreamCut) -> Int64 {
         let idle = streams[cut.shard]?.runs.last {
             $0.run.history == cut.history && $0.run.end == cut.offset
@@ -71,7 +73,8 @@ extension Catalog {
         return idle?.run.knownTime ?? cut.mark.time
     }
 
-    /// A shard that has half-restored slots at the cuts, and did not have them at the common ones.
+    /// Returns a shard that was in the middle of recovering a lost shard's slots at the stream
+    /// positions `cuts`, but did not have those slots yet at `common`; nil if there is none.
     private func unfinishedReceiver(at cuts: [StreamCut], after common: [StreamCut]) -> ShardID? {
         func knows(_ tenure: Tenure, at cuts: [StreamCut]) -> Bool {
             cuts.contains { $0.shard == tenure.shard && $0.mark.revision >= tenure.revision }
@@ -86,7 +89,8 @@ extension Catalog {
         return nil
     }
 
-    /// Both sides of each slot that was open at the cuts, or was opened later.
+    /// Returns the source and target shards of each manual slot migration that was in progress at
+    /// these stream positions, or began later.
     ///
     /// They must stay at a common time. Suppose that a key moves, and the target dies before it
     /// has archived the arrival. A later cut of the source has the removal, so the key would be
@@ -107,8 +111,8 @@ extension Catalog {
 }
 
 extension ShardStream {
-    /// The last mark that a replay can reach from the cut. It stops at a gap, at damage, and where
-    /// the shard has restarted without keys.
+    /// Returns the last timestamp mark in the shard's archived stream that a replay can reach from
+    /// `cut`. A replay stops at a gap, at damage, and where the shard has restarted without keys.
     ///
     /// - Parameter cut: Nil for a shard that has begun after the end of the window.
     func lastCut(
@@ -125,7 +129,8 @@ extension ShardStream {
                 return end?.mark.time ?? .min > last?.mark.time ?? .min ? end : last
             }
             let run = listed.run
-            // A successor's run may not have come as far as the run before it.
+            // After a failover, the new primary's segments may end earlier than the old primary's,
+            // so keep whichever end is later.
             guard run.segmentCount > 0, run.last.time > last?.mark.time ?? .min else { continue }
             last = StreamCut(at: run.last, offset: run.end, in: run.history)
         }

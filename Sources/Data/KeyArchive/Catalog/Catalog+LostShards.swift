@@ -6,7 +6,7 @@
 
 package import EmberCluster
 
-/// The keys of some slots at one moment.
+/// Describes what to read from the archive to restore some slots to one point in time.
 package struct SlotReading: Hashable, Sendable {
     package var slots: SlotSet
     package var reading: ArchiveReading
@@ -18,17 +18,20 @@ package struct SlotReading: Hashable, Sendable {
 }
 
 extension Catalog {
-    /// The times of the window from which the shard's stream could be followed, the latest first.
+    /// Returns the restorable times from which a replay could go on to the end of the lost shard's
+    /// archived writes, the latest first.
     package func startTimes(for lost: ShardRecoveryRequest.Part) -> [Int64] {
         let lastKnown = streams[lost.shard]?.runs.map(\.run.knownTime).max() ?? .max
         let limit = lost.time ?? .max
         return window.reversed().filter { $0.start <= min(lastKnown, limit) }.map { span in
-            // If a lost node has come back, the span goes on until the slots have new owners.
+            // Stop at the time when the recovery was requested. If a lost node has come back, the
+            // restorable window goes on growing until the slots have new owners.
             min(span.end, limit, span.start <= lost.requestedAt ? lost.requestedAt : .max)
         }
     }
 
-    /// Whether the reading takes none of the slots from a shard that got it after the loss.
+    /// Whether this restore reads all the lost slots from before the loss, and none from a shard
+    /// that received them afterwards.
     package func isBeforeRecovery(
         _ reading: ArchiveReading, of lost: ShardRecoveryRequest.Part
     ) -> Bool {
@@ -37,8 +40,8 @@ extension Catalog {
         }
     }
 
-    /// A reading of the lost shard's slots at the last mark of its own stream. Nil if that is no
-    /// later than `common`.
+    /// Returns the restore of the lost shard's slots to the end of its own archived writes. Nil if
+    /// that is no later than `common`, the restore to a time that all shards share.
     package func latest(
         of lost: ShardRecoveryRequest.Part, after common: ArchiveReading,
         intactEnds: [ListedRun.ID: StreamCut]
@@ -52,7 +55,8 @@ extension Catalog {
         return own(lost, at: cut, time: time, beside: common)
     }
 
-    /// A reading of those lost slots that the shard's own stream has at this cut.
+    /// Returns the restore that replays the lost shard's archived writes up to `cut`. It covers
+    /// only those lost slots that the shard owned at that point.
     package func own(
         _ lost: ShardRecoveryRequest.Part, at cut: StreamCut, time: Int64,
         beside common: ArchiveReading
@@ -71,7 +75,8 @@ extension Catalog {
         return SlotReading(reading, of: slots.intersection(lost.slots))
     }
 
-    /// Replaces the reading of slots that an earlier recovery was still restoring at its cuts.
+    /// Adjusts a restore so that it reads no slots that an earlier recovery had only half restored
+    /// at that time. Those slots are read from the earlier recovery's source instead.
     ///
     /// Suppose that shard B gets the slots of shard A, and is lost a second after they have opened.
     /// Its stream in the archive may end in the middle of that restore, with half of the keys.
@@ -95,8 +100,8 @@ extension Catalog {
         return [found] + earlier
     }
 
-    /// The last whole backup, if it is newer than the reading. That happens if the cluster does not
-    /// archive its streams, or after a gap.
+    /// Returns the last complete backup, if it is newer than the time that `reading` restores. That
+    /// happens if the cluster does not archive its writes continuously, or after a gap.
     package func backup(
         for lost: ShardRecoveryRequest.Part, newerThan reading: ArchiveReading?
     ) -> ArchiveReading? {

@@ -1,5 +1,6 @@
-// Retention drops entries of the catalog, whose objects are garbage then. It never breaks the
-// window: it first moves the window's start to a base, and then drops what is before that base.
+// Retention drops entries of the catalog, after which their objects can be deleted. It never breaks
+// the restorable window: it first moves the window's start to a base (a backup on which writes can
+// be replayed), and then drops what is older than that backup.
 
 @_spi(Mutants) package import EmberCluster
 
@@ -37,7 +38,8 @@ extension Catalog {
         pruneStreams()
     }
 
-    /// The next backup or base that retention would drop, for the log; nil if there is none.
+    /// Returns the log request that expires the next backup, or ends its use for point-in-time
+    /// recovery; nil if retention has nothing to drop.
     ///
     /// - Parameter now: In Unix milliseconds.
     package func expiry(for state: ClusterState, at now: Int64) -> CatalogRequest? {
@@ -59,7 +61,8 @@ extension Catalog {
         return nil
     }
 
-    /// This manifest without what the log has removed since. No later manifest lists those things.
+    /// Returns this catalog without the backups and restore points that the Raft log has removed
+    /// since it was written. No later manifest lists those.
     package func applyingRemovals(of state: ClusterState) -> Catalog {
         var catalog = self
         guard state.id == cluster else { return catalog }
@@ -85,7 +88,8 @@ extension Catalog {
         pruneStreams()
     }
 
-    /// Drops the segments and tenures that are older than every base, present or future.
+    /// Drops the archived writes and slot ownership records that no finished, running or future
+    /// backup needs for point-in-time recovery.
     private mutating func pruneStreams() {
         let anchors = backups.compactMap(\.base?.anchor) + running.map(\.anchor) + [quietManifest]
         var anchor = anchors.min() ?? 0
@@ -102,8 +106,9 @@ extension Catalog {
         return own[..<firstKept].filter { $0.startedAt < horizon }.map(\.id)
     }
 
-    /// Moves the window's start to the last base before the horizon. Earlier backups stop being
-    /// bases, which frees their segments; whether they stay as backups depends on their origin.
+    /// Moves the start of the restorable window to the last base backup before `horizon`. Earlier
+    /// backups are no longer used for point-in-time recovery, which frees their archived writes.
+    /// Whether they stay as plain backups depends on their origin.
     private mutating func pruneWindow(before horizon: Int64) {
         let closed = spans.dropLast(isSpanOpen ? 1 : 0)
         spans.removeFirst(closed.prefix { $0.end < horizon }.count)
@@ -117,8 +122,8 @@ extension Catalog {
         for index in backups.indices {
             guard let base = backups[index].base, base.startTime != nil else { continue }
             let hasTimes = base.epoch == epoch || spans.contains { $0.epoch == base.epoch }
-            // Concurrent backups may finish in another order than that of their start times as
-            // bases.
+            // Keep a backup that is listed earlier but restores a later time, which can happen when
+            // backups run concurrently.
             let isLater = base.startTime ?? 0 > spans.first?.start ?? .max
             if !hasTimes || index < firstNeeded && !isLater { backups[index].base = nil }
         }
@@ -144,7 +149,8 @@ extension Catalog {
         tenures.removeAll(where: \.tenure.slots.isEmpty)
     }
 
-    /// Gives up the times whose base was removed.
+    /// Shrinks the restorable window after a backup was removed, to the times that still have a
+    /// backup to replay writes on.
     private mutating func fitWindowToBases() {
         for index in spans.indices.reversed() {
             let span = spans[index]
@@ -192,7 +198,8 @@ extension Catalog {
             if Mutant.unlistedSegmentsSwept.isPlanted { return true }
             guard stream.isLive else { return isOld(manifest) }
             guard let head = stream.head else { return manifest < closingManifest }
-            // A run may still be listed only if it began after the head was last listed.
+            // Keep segments that a later manifest may still list: new segments of the shard's
+            // current run, and runs that began after that one.
             return head.id == run
                 ? numbers.upperBound <= head.segmentCount : manifest <= head.manifest
         }

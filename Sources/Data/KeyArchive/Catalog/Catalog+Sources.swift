@@ -1,15 +1,18 @@
-// Where the keys of each slot are at one moment. A slot belongs to the last tenure that its shard
-// knew of at its cut. So the choice follows the streams themselves, and needs no common clock.
+// Finds the shard that has the keys of each slot at the moment of a restore. The replay of each
+// shard stops at a point in its stream, its cut. A slot belongs to the last owner (tenure) that
+// knew of its ownership at its cut. So the choice needs no common clock.
 
 @_spi(Mutants) package import EmberCluster
 
-/// The slots that one shard's backup and stream bring to a restore.
+/// What a restore reads from one shard: some slots, with the backup parts and archived writes that
+/// hold their keys.
 package struct RestoreSource: Sendable {
     /// Slots that have had the same owner since the same entry.
     package struct Share: Sendable {
         package let slots: SlotSet
-        /// The generation of the slots. Once a slot has it, a unit that empties the slot is the
-        /// cleanup after a move, which the replay skips.
+        /// The log index from which the slots' keys are valid. If the archived stream empties a
+        /// slot after it has reached this generation, that is the cleanup after a migration, and
+        /// the replay skips it.
         package let generation: Revision
         /// The revision from which another shard owns the slots; `.max` if none does.
         package let until: Revision
@@ -22,7 +25,8 @@ package struct RestoreSource: Sendable {
     }
 
     package let shard: ShardID
-    /// Whether these are the target's halves of open slots.
+    /// Whether this shard was importing the slots in a manual migration, so that it has only the
+    /// keys that had already moved.
     package let isImport: Bool
     package internal(set) var shares: [Share] = []
     /// The parts of the backup that this shard has written.
@@ -37,7 +41,8 @@ package struct RestoreSource: Sendable {
 }
 
 extension BackupIndex {
-    /// The sources of the backup alone. The target's halves of open slots come last.
+    /// What to read to restore the backup alone, without replaying writes. Shards that were
+    /// importing a slot in a manual migration come last.
     package var sources: [RestoreSource] {
         (parts.filter { $0.half != .target } + parts.filter { $0.half == .target }).map { part in
             var source = RestoreSource(shard: part.shard, isImport: part.half == .target)
@@ -58,7 +63,8 @@ extension Catalog {
         return backup
     }
 
-    /// The runs that may have the shard's mark for a time of the window, the latest first.
+    /// Returns the runs of segments in which to search for the shard's stream position at `time`,
+    /// the latest first.
     ///
     /// - Parameter start: An earlier time of the window, if `time` may be behind its end.
     package func runs(
@@ -81,7 +87,8 @@ extension Catalog {
         return Dictionary(near.map { ($0.shard, $0.time) }, uniquingKeysWith: min)
     }
 
-    /// The sources of all slots. The target's halves of open slots come last.
+    /// Returns what to read from each shard for this restore. Shards that were importing a slot in
+    /// a manual migration come last.
     ///
     /// - Parameter index: The index of the reading's backup.
     package func sources(
@@ -112,7 +119,7 @@ extension Catalog {
     func owners(at cuts: [StreamCut], in epoch: UInt64) -> [RestoreSource] {
         var sources: [RestoreSource] = []
         var rest = SlotSet.all
-        /// The tenures that have not begun at the cuts, newest first.
+        /// The changes of slot ownership that come after the point being restored, newest first.
         var later: [Tenure] = []
         func add(_ slots: SlotSet, of shard: ShardID, generation: Revision, isImport: Bool) {
             if !sources.contains(where: { $0.shard == shard && $0.isImport == isImport }) {
@@ -153,9 +160,9 @@ extension Catalog {
 }
 
 extension Tenure {
-    /// Whether the tenure is in effect at the cuts, so that its shards have the keys there. For an
-    /// open slot, the source's cut may be before the opening, but it must have reached the slot's
-    /// previous tenure.
+    /// Whether this slot ownership has taken effect at the stream positions `cuts`, so that its
+    /// shards have the keys there. In a manual migration, the source may be at a position before
+    /// the migration began, but it must already have owned the slot.
     ///
     /// - Parameter earlier: The earlier tenures, oldest first. Those of former epochs are ignored,
     ///   because they are older than every base.
@@ -176,8 +183,9 @@ extension Tenure {
 }
 
 extension ShardStream {
-    /// The ranges of the stream that lead up to the cut, leaving out runs from the anchor manifest
-    /// and before. Nil if no run has the cut.
+    /// Returns the ranges of the archived stream to replay up to `cut`. Segments listed by manifest
+    /// `anchor` or earlier are left out, because they predate the backup. Nil if the archive does
+    /// not contain `cut`.
     fileprivate func ranges(to cut: StreamCut, after anchor: UInt64) -> [RestoreSource.Range]? {
         guard let last = index(of: cut) else { return nil }
         var ranges: [RestoreSource.Range] = []

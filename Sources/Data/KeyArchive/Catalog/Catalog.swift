@@ -5,14 +5,18 @@ package import EmberCluster
 
 /// A backup in a manifest.
 package struct ListedBackup: Identifiable, Hashable, Sendable {
-    /// The facts that a replay over the backup needs.
+    /// What is needed to use the backup as the base of a point-in-time recovery, which replays
+    /// archived writes on top of it.
     package struct Base: Hashable, Sendable {
-        /// A manifest number. The runs of later manifests have all effects since the backup, and
-        /// the whole copies of all slots that were moving then.
+        /// The manifest number after which the replay starts. The segments listed by later
+        /// manifests have all writes since the backup, and full copies of all slots that were
+        /// migrating then.
         var anchor: UInt64
-        /// ``Catalog/epoch`` of the times that it serves.
+        /// The ``Catalog/epoch`` (period between two gaps) whose times can be restored from this
+        /// backup.
         var epoch: UInt64
-        /// The stream position of each primary when it had read its parts.
+        /// The replication position of each primary when it had finished reading its keys for the
+        /// backup.
         var ends: [HistoryPosition]
         /// The earliest time that can be restored from this base. Nil until the archive has the
         /// streams up to ``ends``.
@@ -35,7 +39,8 @@ package struct ListedBackup: Identifiable, Hashable, Sendable {
     var hasFailedJob = false
     /// The object of this backup that the scrubber could not read, if any.
     package var damage: ArchiveDamage?
-    /// What a replay over this backup needs; nil if no effects can be replayed over it.
+    /// What point-in-time recovery from this backup needs; nil if archived writes cannot be
+    /// replayed on top of it.
     package var base: Base?
 
     init(_ id: JobID) { self.id = id }
@@ -59,11 +64,13 @@ package struct RestorableSpan: Hashable, Sendable {
     package var start: Int64
     /// The last time of the span. It is less than ``start`` while a new span is still empty.
     package var end: Int64
-    /// ``Catalog/epoch`` of its bases.
+    /// The ``Catalog/epoch`` (period between two gaps) of this range. Only backups of the same
+    /// epoch can restore its times.
     var epoch: UInt64
 }
 
-/// An object with the users, functions and settings from some time on.
+/// The catalog's entry for an archived copy of the users, functions and settings. The copy applies
+/// from ``time`` on.
 package struct ListedState: Hashable, Sendable {
     package let id: UInt64
     let manifest: UInt64
@@ -81,7 +88,8 @@ package struct ListedState: Hashable, Sendable {
     }
 }
 
-/// A tenure in a manifest.
+/// The catalog's entry for a tenure, which records that a shard owns some slots from a given log
+/// entry on.
 struct ListedTenure: Hashable, Sendable {
     var tenure: Tenure
     /// The number of the first manifest that listed the tenure.
@@ -92,15 +100,17 @@ struct ListedTenure: Hashable, Sendable {
     let awaitsKeys: Bool
 }
 
-/// A backup that was running at the last manifest.
+/// A backup that was still running when the catalog was last written.
 struct RunningBackup: Hashable, Sendable {
     let id: JobID
-    /// See ``ListedBackup/Base/anchor``.
+    /// The manifest number after which archived writes must be kept for this backup; see
+    /// ``ListedBackup/Base/anchor``.
     let anchor: UInt64
 }
 
-/// Everything that one cluster's archive has (see "The archive" in KeyArchive/DESIGN.md). Only what
-/// it lists counts.
+/// The list of everything in one cluster's archive (see "The archive" in KeyArchive/DESIGN.md).
+/// Each version of it is stored as a numbered object, a manifest. Objects that it does not list are
+/// ignored.
 ///
 /// Its invariants are in ``violation``.
 package struct Catalog: Hashable, Sendable {
@@ -108,7 +118,7 @@ package struct Catalog: Hashable, Sendable {
     package internal(set) var keyspace = KeyspaceKind.slots
     /// The number of this catalog's manifest; 0 before the first one.
     package var number: UInt64 = 0
-    /// One of ``ArchiveState/writers``.
+    /// The random id of the leader that wrote this manifest; see ``ArchiveState/writers``.
     package var writer: UInt64 = 0
     /// When it was written, in Unix milliseconds.
     package var time: Int64 = 0
@@ -116,16 +126,18 @@ package struct Catalog: Hashable, Sendable {
     var retentionTime: Int64 = 0
     /// The log index up to which the catalog has applied the log's requests.
     package var appliedIndex: Revision = 0
-    /// The last manifest with a gap. No replay crosses it, so later times need a later base.
+    /// The number of the last manifest that recorded a gap in the archived writes. It identifies
+    /// the period since that gap. No replay crosses a gap, so later times need a later backup.
     package internal(set) var epoch: UInt64 = 0
-    /// See ``ArchiveSummary/closingManifest``.
+    /// The number of the last manifest that ended the archived streams of all shards. Runs of
+    /// segments that began before it are no longer added to the catalog.
     var closingManifest: UInt64 = 0
-    /// The last manifest at which no slot was moving. The copy of each later move is entirely in
-    /// later runs.
+    /// The number of the last manifest written while no migration was running. So the keys that any
+    /// later migration copies are entirely in segments listed after it.
     var quietManifest: UInt64 = 0
     /// The last manifest whose segments retention has dropped.
     var prunedManifest: UInt64 = 0
-    /// See ``ArchiveSummary/maintenanceError``.
+    /// Why the leader keeps failing to check, merge or delete objects; nil if it does not.
     package var maintenanceError: String?
     package internal(set) var streams: OrderedTable<ShardStream> = OrderedTable()
     /// Which shard has owned which slots, in the order of the log.
@@ -137,11 +149,11 @@ package struct Catalog: Hashable, Sendable {
     package internal(set) var points: [RestorePoint] = []
     package var states: [ListedState] = []
     package internal(set) var spans: [RestorableSpan] = []
-    /// Whether the last span still grows.
+    /// Whether the last range of the restorable window still grows as writes are archived.
     package internal(set) var isSpanOpen = false
 
-    /// The most restore points that are kept. Each manifest repeats all of them, with a cut for
-    /// each shard.
+    /// The most restore points that are kept. Each manifest repeats all of them, with a stream
+    /// position for each shard.
     package static let pointLimit = 256
 
     package init(of cluster: ClusterID) { self.cluster = cluster }
@@ -151,7 +163,8 @@ package struct Catalog: Hashable, Sendable {
     /// The ``window`` as it would be if no object were damaged.
     package var recordedWindow: [RestorableSpan] { spans.filter { $0.start <= $0.end } }
 
-    /// The marks before flushes within the window, ascending. A restore to one undoes that flush.
+    /// The times just before each flush (such as `FLUSHALL`) in the restorable window, ascending. A
+    /// restore to such a time undoes that flush.
     package var flushes: [(shard: ShardID, time: Int64)] {
         let all = streams.flatMap { stream in
             stream.runs.flatMap { listed in
@@ -172,19 +185,21 @@ package struct Catalog: Hashable, Sendable {
     package func state(at time: Int64) -> ListedState? {
         let listed = states.last { $0.time <= time } ?? states.first
         guard let listed, listed.damage != nil else { return listed }
-        // Each backup stores the same state again.
+        // Use an undamaged copy of the same revision if there is one. Each backup stores a new
+        // copy.
         return states.last { $0.revision == listed.revision && $0.damage == nil } ?? listed
     }
 
-    /// Whether the users, functions and settings of this revision need a new object. Each backup
-    /// gets one, so that no lost object costs all later moments.
+    /// Whether the users, functions and settings must be archived again. Besides after a change,
+    /// that is so after each backup, so that one lost object does not make all later times
+    /// unrestorable.
     package func needsState(of revision: Revision) -> Bool {
         guard let last = states.last, last.damage == nil else { return true }
         return last.revision != revision || last.manifest <= backups.last?.manifest ?? 0
     }
 
-    /// The time to which the clocks of all primaries were set back after the span; nil unless each
-    /// was set back far.
+    /// Returns the time to which the primaries' clocks were set back after this range of the
+    /// window; nil unless all of them were set back far.
     func setback(after span: RestorableSpan) -> Int64? {
         let times = streams.filter { stream in
             stream.isLive && stream.awaited > 0 && stream.runs.contains { $0.epoch <= span.epoch }
@@ -210,8 +225,8 @@ package struct Catalog: Hashable, Sendable {
         spans.last { $0.start <= time && time <= $0.end }
     }
 
-    /// The latest backup over which the time can be replayed; nil outside the recorded window. A
-    /// damaged one is taken only if there is no other.
+    /// Returns the latest backup from which this time can be reached by replaying writes; nil
+    /// outside the recorded window. A damaged backup is taken only if there is no other.
     package func base(at time: Int64) -> ListedBackup? {
         span(at: time).flatMap { base(at: time, in: $0.epoch) }
     }
@@ -224,7 +239,8 @@ package struct Catalog: Hashable, Sendable {
     /// Whether some time of the window can be restored only with this backup.
     package func needs(_ backup: JobID) -> Bool {
         if spans.contains(where: { base(at: $0.start, in: $0.epoch)?.id == backup }) { return true }
-        // After a damaged object, the window begins again with the next backup.
+        // A later backup may be needed too, because after a damaged object the window resumes with
+        // the next backup. So check whether the window shrinks without this one.
         var without = self
         without.backups.removeAll { $0.id == backup }
         return without.window != window
@@ -239,11 +255,13 @@ package struct Catalog: Hashable, Sendable {
         }
     }
 
-    /// Whether the manifest lists all marks of the point, and a base for it.
+    /// Whether the catalog lists the archived writes of every shard up to the restore point, and a
+    /// backup to replay them on.
     package func hasRecorded(_ point: RestorePoint) -> Bool {
         guard let epoch = base(at: point.time)?.base?.epoch else { return false }
-        // Check the epoch too: if a clock was set back, a mark after a gap may have a time before
-        // the gap.
+        // Each shard's position must also not lie after a gap that follows the backup, which would
+        // give it a higher epoch. Times alone do not show that: if a clock was set back, writes
+        // after a gap can have timestamps from before it.
         return point.cuts.allSatisfy { cut in
             guard let stream = streams[cut.shard], let index = stream.index(of: cut) else {
                 return false
@@ -372,7 +390,7 @@ extension ArchiveLocation {
         return index
     }
 
-    /// The users, functions and settings that belong to the keys of the reading.
+    /// Reads the users, functions and settings as they were at the time that is being restored.
     package func state(
         of reading: ArchiveReading, in catalog: Catalog
     ) async throws(ArchiveError) -> SavedState {
@@ -381,7 +399,8 @@ extension ArchiveLocation {
         }
         do { return try await read(catalog.names.state(state)) } catch {
             guard error.damagedObject != nil else { throw error }
-            // The manifests of a lost cluster do not know of the damage, so the copies are tried.
+            // The object is damaged, so try the other copies of the same revision. The catalog
+            // cannot point to a good one if its cluster was lost before it noticed the damage.
             for copy in catalog.states where copy.revision == state.revision && copy != state {
                 if let saved: SavedState = try? await read(catalog.names.state(copy)) {
                     return saved

@@ -1,7 +1,7 @@
 package import EmberCluster
 
-/// The segments that one primary has written one after the other. They are numbered from 0, and
-/// each ends with a mark.
+/// A sequence of segments (archived pieces of a shard's replication stream) that one primary has
+/// written without a break. They are numbered from 0, and each ends with a timestamp mark.
 package struct StreamRun: Hashable, Sendable {
     /// What precedes a run in the shard's stream. The raw values are stored in manifests.
     package enum Origin: UInt8, Hashable, Sendable, CaseIterable {
@@ -9,19 +9,21 @@ package struct StreamRun: Hashable, Sendable {
         case continuation
         /// Nothing: the store had no keys.
         case empty
-        /// Effects that the archive lacks.
+        /// Writes that the archive lacks.
         case gap
     }
 
     /// A random number that identifies the run. It is never 0.
     package let id: UInt64
     package let history: History
-    /// The last manifest that the primary knew of at the start.
+    /// The number of the latest manifest (version of the catalog) that the primary knew when it
+    /// began this run.
     package let manifest: UInt64
-    /// The last run of the shard in that manifest; 0 for none.
+    /// The id of the preceding run: the shard's last one in ``manifest``; 0 for none.
     package let basis: UInt64
     package var origin = Origin.gap
-    /// For a continuation: the offset up to which this primary's stream equals that of the basis.
+    /// If this run continues an earlier one: the replication offset up to which the two have the
+    /// same writes.
     package var fork: UInt64 = 0
     /// The stream offsets at which the run starts and ends.
     package var start: UInt64 = 0
@@ -29,15 +31,16 @@ package struct StreamRun: Hashable, Sendable {
     package var segmentCount = 0
     /// The total stored size of the segments.
     package var byteCount = 0
-    /// The time of its first mark.
+    /// The time of the first timestamp mark in the run, in Unix milliseconds.
     package var startTime: Int64 = 0
-    /// The mark at ``end``.
+    /// The timestamp mark that the primary wrote into the replication stream at ``end``.
     package var last = TimeMark(.periodic, at: 0, revision: 0)
-    /// How far the stream is known beyond ``end``, as an offset and a time. It has only periodic
-    /// marks there, which are not stored, so that an idle shard costs no objects.
+    /// The offset and time up to which the shard is known to have had no writes after ``end``. The
+    /// stream has only periodic timestamp marks there, which are not stored, so that an idle shard
+    /// creates no objects.
     package var knownEnd: UInt64 = 0
     package var knownTime: Int64 = 0
-    /// The times of its latest marks before a flush, ascending.
+    /// The times just before the latest flushes (such as `FLUSHALL`) in this run, ascending.
     package var flushes: [Int64] = []
 
     /// The most flush times that a run keeps, because each manifest repeats them. The audit log has
@@ -52,10 +55,10 @@ package struct StreamRun: Hashable, Sendable {
     }
 }
 
-/// A run in a manifest, or a part of one. Each backup begins a new part, so that older effects can
-/// be removed.
+/// The catalog's entry for a run of archived segments, or for a part of one. A run is split at each
+/// backup, so that the writes before that backup can be deleted separately.
 package struct ListedRun: Identifiable, Hashable, Sendable {
-    /// Names a part in all manifests that list it.
+    /// Identifies this entry across all versions of the catalog.
     package struct ID: Hashable, Sendable {
         let shard: ShardID
         let run: UInt64
@@ -68,11 +71,13 @@ package struct ListedRun: Identifiable, Hashable, Sendable {
     package var firstSegment = 0
     /// The stream's offset before the first segment.
     package var start: UInt64
-    /// The time at which this part starts. None of its marks is earlier.
+    /// The time at which this part of the run starts, in Unix milliseconds. None of its timestamp
+    /// marks is earlier.
     package var startTime: Int64
-    /// Bytes of the earlier parts.
+    /// The stored size of the run's segments before this part, in bytes.
     var formerByteCount = 0
-    /// ``Catalog/epoch`` when it was listed.
+    /// The catalog's ``Catalog/epoch`` when this entry was added. It changes at each gap, so it
+    /// shows between which gaps the segments lie.
     package var epoch: UInt64 = 0
     /// The last manifest that began this part or added segments to it.
     var manifest: UInt64 = 0
@@ -109,7 +114,7 @@ package struct ListedRun: Identifiable, Hashable, Sendable {
     }
 }
 
-/// All that the archive has of one shard's stream.
+/// The archived replication stream of one shard.
 package struct ShardStream: Identifiable, Hashable, Sendable {
     package let id: ShardID
     /// The runs, oldest first. A run may begin before the end of its predecessor, if a failover has
@@ -118,17 +123,18 @@ package struct ShardStream: Identifiable, Hashable, Sendable {
     package var runs: [ListedRun] = []
     /// Whether the cluster has the shard, and archives it.
     var isLive = false
-    /// Whether the next run can go on with the last one.
+    /// Whether the last run of segments may still be extended or continued.
     var isOpen = false
-    /// The lowest offset at which a new run may fork without a gap. A base, or the beginning of the
-    /// stream, needs the stream up to there.
+    /// The lowest replication offset from which a new primary may continue the stream without
+    /// causing a gap. The writes up to there are needed by a backup, or by the start of the stream.
     var floor: UInt64 = 0
     /// The revision at which the shard last got or gave slots.
     var awaited: Revision = 0
 
     init(_ id: ShardID) { self.id = id }
 
-    /// The run that a primary may go on with.
+    /// The latest run of segments, which a primary may extend or continue; nil if the stream is
+    /// closed.
     package var head: StreamRun? { isOpen ? runs.last?.run : nil }
 
     /// The runs since the last gap. Earlier ones may have the times of a clock that was ahead.
@@ -137,14 +143,15 @@ package struct ShardStream: Identifiable, Hashable, Sendable {
     /// Whether the archived stream reaches the point at which the shard knew its present slots.
     package var isCaughtUp: Bool { head?.last.revision ?? 0 >= awaited }
 
-    /// The run that has the mark.
+    /// Returns the index of the run that contains this stream position; nil if none does.
     func index(of cut: StreamCut) -> Int? {
         runs.firstIndex {
             $0.run.history == cut.history && $0.start <= cut.offset && cut.offset <= $0.run.end
         }
     }
 
-    /// Whether effects up to a position can be followed into the present.
+    /// Whether the archive has the shard's writes up to a replication position, and an unbroken
+    /// stream from there to the present.
     enum Coverage {
         case covered
         /// The archive has not come so far yet.
@@ -156,11 +163,11 @@ package struct ShardStream: Identifiable, Hashable, Sendable {
         guard let index = runs.lastIndex(where: { $0.run.history == position.history }) else {
             return isLive && head?.history.since ?? 0 <= position.history.since ? .waiting : .lost
         }
-        // A mark after the position is needed, because only that shows which slots the shard knew
-        // it had at that moment.
+        // The archive must reach a timestamp mark after the position, because only such a mark
+        // shows which slots the shard knew it had at that moment.
         var isCovered = runs[index].run.knownEnd > position.offset
         for later in runs[(index + 1)...] where later.firstSegment == 0 {
-            // A replay begins anew there, and needs no base.
+            // The shard restarted without keys, so a replay starts empty there and needs no backup.
             if later.origin == .empty { return .covered }
             guard later.origin == .continuation, later.run.fork >= position.offset else {
                 return .lost

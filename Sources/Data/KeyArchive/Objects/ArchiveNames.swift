@@ -56,7 +56,8 @@ package struct ArchiveNames: Sendable {
         return "\(folder(of: run))\(group)/\(Self.word(number, of: run))"
     }
 
-    /// The object with exactly these segments.
+    /// Returns the name of the object that holds exactly these segments, which is a merged object
+    /// if there are several.
     package func segments(_ numbers: Range<Int>, of run: StreamRun) -> String {
         let last = segment(numbers.upperBound - 1, of: run)
         return numbers.count > 1 ? "\(last)-\(UInt64(numbers.count).hexadecimal)" : last
@@ -86,8 +87,8 @@ package struct ArchiveNames: Sendable {
         "\(folder)probes/\(manifest.hexadecimal)-\(id.hexadecimal)"
     }
 
-    /// The folder of manifests that must exist where this object is written; nil if there is no
-    /// such condition.
+    /// Returns the manifest folder that a node must find in the archive before it writes this
+    /// object; nil if the object needs no such check.
     ///
     /// Primaries write segments and the parts of backups, and the leader lists these without having
     /// seen them. No primary writes before the first manifest exists. So if a primary finds no

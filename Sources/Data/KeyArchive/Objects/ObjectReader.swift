@@ -4,7 +4,8 @@ package import WireCodec
 /// Reads the decoded bytes of one object. It returns no byte before the checksum of its frame is
 /// verified.
 package final class ObjectReader {
-    /// The largest object of one value: a state with all its functions, or a manifest.
+    /// The size limit for an object that is decoded as a single value, such as a manifest or a
+    /// cluster state with all its functions.
     private static let valueByteLimit = 256 << 20
 
     package let name: String
@@ -12,7 +13,7 @@ package final class ObjectReader {
     /// Stored bytes of the object, from ``windowStart`` on.
     private var window: [UInt8]
     private var windowStart = 0
-    /// Whether the object ends with the window.
+    /// Whether the buffered bytes in ``window`` reach the end of the object.
     private var isWindowLast: Bool
     private var position = ObjectPosition()
     /// The frame that was decoded last.

@@ -1,9 +1,11 @@
-// The ports of the archive: a location with objects, and the compression and encryption of their
-// bytes. The server has a directory and a bucket, and the simulator a store that fails.
+// The protocols on which the archive depends: a store of objects, and the compression and
+// encryption of their bytes. The server stores objects in a directory or an S3 bucket, and the
+// simulator in a store that injects failures.
 
 package import EmberCluster
 
-/// A location of objects. A name is a relative path of letters, digits, `-` and `/`.
+/// Storage for the archive's objects, such as a directory or an S3 bucket. An object's name is a
+/// relative path of letters, digits, `-` and `/`.
 ///
 /// Every call ends within a bounded time. After ``ArchiveError/unavailable(_:)`` a change may have
 /// happened, or may still happen. An object is seen whole or not at all.
@@ -36,7 +38,7 @@ package protocol ObjectStore: Sendable {
 }
 
 extension ObjectStore {
-    /// The names of ``objects(in:after:)``.
+    /// Returns the next page of object names below a folder, as ``objects(in:after:)`` lists them.
     package func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String]
     {
         try await objects(in: folder, after: last).map(\.name)
@@ -55,7 +57,7 @@ package struct StoredObject: Hashable, Sendable {
     }
 }
 
-/// An object on its way into a store. One task uses it.
+/// A multipart upload of one object. Only one task may use it.
 package protocol ObjectUpload: AnyObject {
     /// Uploads the next part. All parts but the last have ``ObjectSizes/partByteCount`` bytes,
     /// because some stores require that.
@@ -100,7 +102,7 @@ package struct ObjectSizes: Sendable {
     package init() {}
 }
 
-/// A store, with the way in which its objects are written.
+/// An object store, together with the compression, encryption and sizes used for its objects.
 package struct ArchiveLocation: Sendable {
     package let store: any ObjectStore
     package let codec: any FrameCodec
@@ -119,11 +121,13 @@ package struct ArchiveLocation: Sendable {
 package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The location does not answer, or refuses. The text is a clause that says what to check.
     case unavailable(String)
-    /// The node cannot go on now, and it or its successor will. The text is a clause.
+    /// The work was interrupted, and this node or its successor will resume it. The text gives the
+    /// reason.
     case interrupted(String)
     case missing(String)
     case exists(String)
-    /// The object with this name, and a clause such as "is cut short".
+    /// An object is corrupt. The values are its name and a description of the fault, such as "is
+    /// truncated".
     case damaged(String, String)
     /// The object is not encrypted with one of the keys at hand.
     case wrongKey(String, isEncrypted: Bool)
@@ -159,7 +163,8 @@ package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// The error for a client, or for the record of a job.
     package var clusterError: ClusterError {
-        // A text may quote a server, and the log takes none of more than 4,096 bytes.
+        // Shorten the text: it may quote a long reply from the storage server, and the Raft log
+        // accepts no string over 4,096 bytes.
         let text = String(description.unicodeScalars.prefix(1_000))
         return switch self {
         case .unavailable, .interrupted, .exists: .notReady(text)

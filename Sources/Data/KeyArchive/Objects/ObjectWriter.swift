@@ -6,7 +6,7 @@ package import WireCodec
 package final class ObjectWriter {
     package let name: String
     private let location: ArchiveLocation
-    /// The beginning of the next frame.
+    /// The uncompressed bytes collected for the next frame.
     private var plain: [UInt8] = []
     /// Frames that the store does not have yet.
     private var stored: [UInt8] = []
@@ -45,7 +45,8 @@ package final class ObjectWriter {
         plain.removeAll(keepingCapacity: true)
     }
 
-    /// Sends the parts that are whole. After an error, call ``abort()``.
+    /// Uploads the buffered bytes that fill whole parts of the multipart upload. After an error,
+    /// call ``abort()``.
     package func upload() async throws(ArchiveError) {
         let size = location.sizes.partByteCount
         while stored.count > size {
@@ -71,7 +72,7 @@ package final class ObjectWriter {
 }
 
 extension ArchiveLocation {
-    /// Makes an object of one value, in one request.
+    /// Encodes the value and stores it as a new object, in one request.
     ///
     /// - Throws: ``ArchiveError/exists(_:)``.
     package func create(_ name: String, with value: some WireCodable) async throws(ArchiveError) {
@@ -82,7 +83,7 @@ extension ArchiveLocation {
         try await writer.finish()
     }
 
-    /// Reads an object of one value.
+    /// Reads an object and decodes it as a single value.
     package func read<Value: WireCodable>(_ name: String) async throws(ArchiveError) -> Value {
         try await ObjectReader(name, in: self).readValue()
     }
