@@ -1,9 +1,9 @@
 // How long leases last (see "Leases" in ClusterEngine/DESIGN.md and "Timeouts follow the machines"
 // in ClusterEngine/DESIGN.md).
 //
-// The log has the length, and each grant names it. After a lowering, the log also keeps the former
-// length until a leader has waited that long. So every leader knows a bound for the leases of its
-// predecessors.
+// The lease length is stored in the Raft log, and each grant states it. After the length is
+// lowered, the log also keeps the former length until a leader has waited that long. So a new
+// leader always knows how long the leases of its predecessors can last.
 
 @_spi(Mutants) import EmberCluster
 import RaftConsensus
@@ -29,7 +29,7 @@ extension ClusterEngine {
         return decided.settings.longestLease ?? settings.leaseLength
     }
 
-    /// Raises the length while the members' machines stall, and lowers it afterwards.
+    /// Proposes a longer lease while the members' machines stall, and a shorter one afterwards.
     mutating func adaptLease(at now: Instant) {
         guard !calls.isAdaptingLease,
             let length = controllers.lease.nextLength(
@@ -38,7 +38,8 @@ extension ClusterEngine {
         proposeInternally(.automate(.adaptLease(length)), at: now)
     }
 
-    /// Takes the former length out of the log when its leases have ended.
+    /// After the lease length was lowered, proposes to forget the former, longer length once all
+    /// leases of that length have expired.
     ///
     /// - Returns: Whether a change was proposed.
     mutating func expireFormerLeases(at now: Instant) -> Bool {

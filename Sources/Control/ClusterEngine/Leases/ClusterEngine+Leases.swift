@@ -17,8 +17,9 @@ extension ClusterEngine {
         if Mutant.sealedServesOn.isPlanted { isSealed = false }
         var isFit = !local.awaitsReadmission && !isFenced && follower.dispute == nil
         if Mutant.unfitServesOn.isPlanted { isFit = true }
-        // Until the applied state names this process, it may also lack older entries, such as those
-        // that have moved some of its slots to other shards.
+        // Do not serve until this node has applied the log entry that registers this process.
+        // Before that, it may also lack older entries, such as those that have moved some of its
+        // slots to other shards.
         let isNamed = state.processes[local.id]?.boot == local.boot
         return !isSealed && isRunning && isFit && isNamed
     }
@@ -34,7 +35,8 @@ extension ClusterEngine {
         return max(failoverEnd, holder.lapse.deadline)
     }
 
-    /// Updates how long commands wait if the lease lapses. Call this at the end of each turn.
+    /// Updates how long commands wait if the lease lapses. Call this each time the engine has
+    /// handled an input.
     mutating func watchLapse(at now: Instant) {
         var key = mayUseLease ? leaseKey : nil
         // A node whose disk hangs cannot apply the entry that has replaced it as the primary, so
@@ -44,16 +46,17 @@ extension ClusterEngine {
         {
             key = nil
         }
-        // At least three fifths of the lease are left when the network is cut. So half a lease of
-        // silence detects the cut before the lease lapses.
+        // Count this node as cut off after it has heard nobody for half a lease. That detects a
+        // network cut before the lease lapses, because renewals keep at least three fifths of the
+        // lease in reserve.
         let silence = holder.delays.history.runningTime(since: holder.lapse.heardAt, at: now)
         holder.lapse.update(
             key, leaseEnd: leaseDeadline, isCutOff: silence >= leaseLength / 2,
             limit: state.settings.leaseLengthMax, at: now)
     }
 
-    /// Whether this process acts for its node: it has finished its initial search for a clone, is
-    /// not changing its identity, and has not left.
+    /// Whether this process is an active member: it has checked at startup that no other process
+    /// has its node id, is not changing its identity, and has not left.
     private var isRunning: Bool { !isSilent && !local.isAdopting && !local.hasLeft }
 
     /// The lease that this process can hold; nil if this node is no primary.
@@ -84,8 +87,8 @@ extension ClusterEngine {
             let key = leaseKey, holder.isRequestDue(for: key, at: now),
             let leader, let shard = state.shards[key.shard]
         else { return }
-        // While the disk holds up clients, let the lease expire: a replica that takes over will
-        // answer them sooner.
+        // If clients are waiting for this node's slow disk, let the lease expire, because a replica
+        // that takes over will answer them sooner.
         if disk.holdsClients, shard.hasOtherInSync { return }
         if dataPath.mustYieldToReplica(in: shard) { return }
         let id = local.nextRequestID()
@@ -121,7 +124,8 @@ extension ClusterEngine {
             holder.beganToServe(at: now)
             participant.primaryFound(at: now)
             outbox.log(.leaseGained)
-            // The request may have reported an outage, and a long lease is renewed much later.
+            // Renew a long lease early. The granted request may have reported an outage, which the
+            // leader would otherwise believe in until the next regular renewal.
             if length > OutageWatch.delay { holder.askSoon() }
         }
         clock.wake(by: max(holder.nextRequest, now))
@@ -129,7 +133,7 @@ extension ClusterEngine {
 
     // MARK: Leader
 
-    /// A primary asks for a lease.
+    /// Handles a primary's request for a lease.
     ///
     /// - Parameter peer: Nil for the leader's own request.
     mutating func leaseAsked(
@@ -198,8 +202,9 @@ extension ClusterEngine {
         }
     }
 
-    /// Whether the holder knows every change of its shard. A node that was away may not have heard
-    /// yet which slots were taken from it and given to others, or that writes wait for replicas.
+    /// Whether the requesting primary has applied every change of its shard and of the settings. A
+    /// node that was away may not know yet that some of its slots now belong to other shards, or
+    /// that writes must wait for replicas.
     private func isUpToDate(_ request: LeaseGranter.Request) -> Bool {
         guard let shard = state.shards[request.key.shard] else { return false }
         return request.lease.applied >= max(shard.revision, state.settings.revision)
@@ -246,7 +251,8 @@ extension ClusterEngine {
         }
     }
 
-    /// Notes a new entry in the leader's log that will end a lease or change an in-sync set.
+    /// Checks an entry that the leader has just appended to its log, and remembers it if it will
+    /// end a lease or change a shard's set of in-sync replicas.
     mutating func appended(_ command: ClusterCommand, at index: LogIndex) {
         if let key = state.leaseEnded(by: command) { granter.appended(ending: key, at: index) }
         if case .setInSync(let shard, _, _) = command.action {
@@ -256,7 +262,8 @@ extension ClusterEngine {
 
     private mutating func grant(_ request: LeaseGranter.Request, at now: Instant) {
         granter.granted(request.key)
-        // The length may have been lowered during the round.
+        // The lease length may have been lowered while the request waited for the round of
+        // heartbeats.
         let length = min(request.length, leaseLength)
         guard let peer = request.peer else {
             return leaseGranted(request: request.id, for: length, at: now)

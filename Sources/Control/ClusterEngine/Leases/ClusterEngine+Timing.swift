@@ -34,7 +34,8 @@ struct TimedSettings: Sendable {
 }
 
 extension ClusterEngine {
-    /// Gives the machines the timings for the cluster's lease, if that has changed.
+    /// Updates the timeouts of Raft, gossip and the leases if the cluster's lease length has
+    /// changed.
     mutating func followLease(at now: Instant) {
         // After a restart, the log on disk may have a newer lease length than the applied state.
         let logged = (recovery.remembered ?? state).settings

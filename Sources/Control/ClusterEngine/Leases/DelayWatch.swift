@@ -33,8 +33,9 @@ struct DelayWatch: Sendable {
             delays.removeAll { $0.end.advanced(by: LeaseRisk.window) <= now }
         }
 
-        /// The longest length that at least `LeaseRisk.delayCountMin` delays have reached; nil
-        /// unless it is more than half of the lease.
+        /// Returns the longest duration that at least `LeaseRisk.delayCountMin` of the delays have
+        /// reached, so that a single outlier is ignored. Returns nil unless that duration is more
+        /// than half of the lease.
         func excess(over lease: Duration) -> Duration? {
             guard delays.count >= LeaseRisk.delayCountMin else { return nil }
             let length = delays.map { $0.length }.sorted(by: >)[LeaseRisk.delayCountMin - 1]

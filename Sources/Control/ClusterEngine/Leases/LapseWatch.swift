@@ -11,10 +11,11 @@ struct LapseWatch: Sendable {
     /// The instant until which commands wait if there is no lease; zero if they are refused at
     /// once.
     private(set) var deadline = Instant.zero
-    /// When this node noticed that it has no lease under this key.
+    /// The lease that this node lacks, and when the node noticed that; nil while it holds the
+    /// lease.
     private var lapse: (key: LeaseKey, since: Instant)?
 
-    /// Recomputes ``deadline``. Call this at the end of each turn.
+    /// Recomputes ``deadline``. Call this each time the engine has handled an input.
     ///
     /// - Parameters:
     ///   - key: The lease that this node holds or expects; nil if there is none.

@@ -8,10 +8,12 @@ import EmberCluster
 struct LeaseController: Sendable {
     /// The length is lowered only after the next lower length has been enough for this long.
     private static let loweringDelay = Duration.seconds(180)
-    /// Lengths are multiples of this, in milliseconds, so that few entries are needed.
+    /// Raised lease lengths are rounded up to a multiple of this many milliseconds, so that small
+    /// changes in the stalls do not each cause a log entry.
     private static let granularity: Int64 = 500
 
-    /// Since when the next lower length has been enough. A new leader restarts this timer.
+    /// Since when the next lower lease length would have outlasted the members' stalls; nil if it
+    /// would not. A new leader restarts this timer.
     private var fitsSince: Instant?
 
     /// - Parameter needed: The length that the members' stalls call for; zero without such stalls.

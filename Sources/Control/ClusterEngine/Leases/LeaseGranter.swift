@@ -4,8 +4,9 @@ import WireCodec
 
 /// The leader's side of the leases (see "Leases" in ClusterEngine/DESIGN.md).
 ///
-/// A lease is granted only after a round of heartbeats that began after the request. So nobody else
-/// can have led at the moment of the request. All requests of a moment share one round.
+/// A lease is granted only after a quorum has answered a round of heartbeats that began after the
+/// request, as in Raft's ReadIndex. This proves that there was no other leader when the request
+/// arrived. Requests that arrive together share one round.
 ///
 /// Grants are not logged. A new leader therefore assumes that its predecessor has granted every
 /// lease until the last moment, and waits for the longest length: ``latestEnd(of:)``.
@@ -25,7 +26,8 @@ struct LeaseGranter: Sendable {
         var id: ShardID { key.shard }
         let key: LeaseKey
         let applied: Revision
-        /// None of the I/O threads serves a slot that was taken from the shard up to this revision.
+        /// The log revision that all of the primary's I/O threads have seen. They no longer serve
+        /// any slot that was taken from the shard up to this revision.
         let seen: Revision
         let at: Instant
         /// No lease that this leader may have granted for the shard lasts beyond this instant.
@@ -55,8 +57,8 @@ struct LeaseGranter: Sendable {
     /// Whether all requests can wait for the next regular heartbeat. A renewal can wait, but a
     /// primary that has no lease yet cannot.
     private(set) var canWait = true
-    /// Requests from processes that the log does not name yet. The command that names them is
-    /// proposed.
+    /// Requests from newly started processes, which wait until the log entry that registers the
+    /// process is applied.
     private var unnamed: [Request] = []
     /// Requests from primaries that have applied more of the log than this leader, whose disk may
     /// be slower than theirs.
@@ -64,7 +66,7 @@ struct LeaseGranter: Sendable {
     /// Entries of this log that end a lease when they are applied.
     private var endings: [(key: LeaseKey, index: LogIndex)] = []
 
-    /// Each term of leadership has a granter of its own.
+    /// Creates the granter for one term of leadership.
     init(settings: EngineSettings, leadsSince: Instant = .zero) {
         drift = settings.drift
         heartbeatInterval = settings.raft.heartbeatInterval
@@ -77,14 +79,16 @@ struct LeaseGranter: Sendable {
         heartbeatInterval = settings.raft.heartbeatInterval
     }
 
-    /// A former leader may have granted leases of this length.
+    /// Records that a former leader may have granted leases of this length until this node took
+    /// over.
     mutating func inherit(_ length: Duration) {
         if Mutant.newLeaderForgetsLeases.isPlanted { return }
         inheritedEnd = max(inheritedEnd, leadsSince.advanced(by: drift.lengthened(length)))
     }
 
-    /// When all leases of a former length have ended. The time counts from the first call, because
-    /// this leader has applied the lowering by then.
+    /// Returns the instant by which all leases from before a lowering of the lease length have
+    /// expired. The wait counts from the first call, because by then this leader grants only the
+    /// shorter length.
     mutating func end(of lease: FormerLease, at now: Instant) -> Instant {
         if let former, former.revision == lease.revision { return former.end }
         let end = now.advanced(by: drift.lengthened(lease.length))
@@ -142,7 +146,8 @@ struct LeaseGranter: Sendable {
             request.lease.seen <= request.lease.applied,
             "threads at \(request.lease.seen), their engine at \(request.lease.applied)")
         let last = reports[key.shard].flatMap { $0.key == key ? $0 : nil }
-        // A renewal does not shorten a lease from before a lowering.
+        // Keep the later of the two ends: if the lease length was lowered, the previous lease may
+        // outlast this renewal.
         var earlier = reports[key.shard]?.until ?? .zero
         if Mutant.renewalShortensLease.isPlanted { earlier = .zero }
         var report = Report(
@@ -162,8 +167,8 @@ struct LeaseGranter: Sendable {
         return true
     }
 
-    /// Whether the request can wait for the next heartbeat. This node's interval may be too long
-    /// for the cluster's leases.
+    /// Whether the request can wait for the next regular heartbeat. It can if it is a renewal, and
+    /// the heartbeat interval is at most a fifth of the lease.
     private func hasTime(_ request: Request) -> Bool {
         reports[request.key.shard]?.isGranted == true && heartbeatInterval * 5 <= request.length
     }
@@ -176,7 +181,7 @@ struct LeaseGranter: Sendable {
     /// Drops the waiting requests, because this node no longer leads and cannot begin a round.
     mutating func cannotBegin() { waiting = [] }
 
-    /// The round has ended.
+    /// Ends the current round of heartbeats. The queued requests now wait for the next one.
     ///
     /// - Returns: The requests that have waited for this round.
     mutating func endRound() -> [Request] {
@@ -215,7 +220,8 @@ struct LeaseGranter: Sendable {
 
     // MARK: Unnamed processes
 
-    /// Keeps the request until the log names the process. Each node has one at most.
+    /// Keeps the request of a newly started process until the log has registered that process. Only
+    /// the latest request of each node is kept.
     mutating func keepUnnamed(_ request: Request) {
         unnamed.removeAll { $0.peer?.node == request.peer?.node }
         unnamed.append(request)

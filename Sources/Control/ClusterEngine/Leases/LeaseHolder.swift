@@ -45,8 +45,8 @@ struct LeaseHolder: Sendable {
     /// Takes over the election time from changed settings.
     mutating func follow(_ settings: EngineSettings) { electionTime = settings.leaseLengthMin }
 
-    /// Pause between two requests. What is left of a lease when its renewal finds the leader gone
-    /// must outlast an election, so a short lease is renewed earlier.
+    /// The interval between lease renewals. If a renewal finds the leader gone, the rest of the
+    /// lease must outlast an election, so a short lease is renewed earlier.
     private var interval: Duration { min(max(length - electionTime, length / 5), length * 2 / 5) }
 
     /// The interval between requests while the lease is missing or about to expire. It grows with
@@ -55,7 +55,7 @@ struct LeaseHolder: Sendable {
         min(max(length / 30, .milliseconds(50)), .milliseconds(300))
     }
 
-    /// Until when this process may serve under the key; zero without such a lease.
+    /// Returns when the lease identified by `key` expires; zero if this process does not hold it.
     func deadline(for key: LeaseKey?) -> Instant {
         guard let lease, lease.key == key else { return .zero }
         return lease.until
@@ -80,7 +80,8 @@ struct LeaseHolder: Sendable {
         lastRequest = now
         nextRequest = now.advanced(by: .milliseconds(period - passed))
         requests.append(Request(id: id, key: key, sentAt: now))
-        // On a slow link, the grant for a request comes after many further requests.
+        // Keep old requests until their lease would have expired, because on a slow link a grant
+        // arrives only after many further requests were sent.
         while requests.count > Self.requestLimit, requests[0].sentAt.advanced(by: length) <= now {
             requests.removeFirst()
         }
@@ -127,9 +128,10 @@ struct LeaseHolder: Sendable {
         return true
     }
 
-    /// Moves pending requests and the lease to the key under which the log now names this process.
-    /// The leader grants the first requests after that entry, perhaps before this node has applied
-    /// it. This is safe because the log gave this process no other role before.
+    /// Changes the key of the pending requests and of the lease, after the log entry that registers
+    /// this process has given its lease a new key. The leader grants the first requests under the
+    /// new key, perhaps before this node has applied that entry. This is safe because the log gave
+    /// this process no other role before.
     mutating func named(as key: LeaseKey) {
         func renamed(_ old: LeaseKey) -> LeaseKey {
             old.shard == key.shard && old.boot == key.boot ? key : old
@@ -159,7 +161,8 @@ struct LeaseHolder: Sendable {
     mutating func stoppedServing(with deadline: Instant, at now: Instant) -> Duration? {
         guard let since = servesSince, deadline <= now else { return nil }
         servesSince = nil
-        // Record the wait here, because the worst delays end in a failover and never get a grant.
+        // Record how long the unanswered request has waited. Waits are otherwise recorded when the
+        // grant arrives, but the longest ones end in a failover and never get a grant.
         if let sent = unansweredSince { delays.waitedForGrant(since: sent, at: now) }
         return since.duration(to: now)
     }

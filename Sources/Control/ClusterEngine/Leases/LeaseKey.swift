@@ -46,7 +46,8 @@ extension ClusterState {
         case .requested, .audit, .changeFunctions, .updateJob, .expireLeases, .rejoinNode,
             .changeClosure, .changeArchive:
             return nil
-        // A layout ends only the leases of shards that have never had a slot.
+        // The initial layout of a cluster can be ignored here, because it ends only the leases of
+        // shards that have never had a slot.
         case .formation: return nil
         case .form, .addNode, .updateNode, .assignSlots, .unassignSlots, .releaseSlots, .bumpEpoch,
             .seal, .unseal, .advanceJob, .endJob, .once, .labelNode, .preferVoting,

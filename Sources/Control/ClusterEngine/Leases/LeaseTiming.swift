@@ -22,8 +22,9 @@ package struct LeaseTiming: Hashable, Sendable {
 
     package let electionTimeout: Duration
     package let heartbeatInterval: Duration
-    /// The timing of gossip's probes. It is nil (unchanged) up to the default lease, because no
-    /// failover waits for gossip, so faster probes would gain nothing.
+    /// The interval and timeout of gossip's probes; nil, which keeps the defaults, unless the lease
+    /// is longer than the default. A shorter lease needs no faster probes, because no failover
+    /// waits for gossip.
     package let probes: Probes?
 
     package struct Probes: Hashable, Sendable {

@@ -3,22 +3,22 @@ import EmberCluster
 /// The recent times in which this process did not run (see "Timeouts follow the machines" in
 /// ClusterEngine/DESIGN.md).
 ///
-/// A stall is measured as the time by which a turn of the engine is late. The process may have
-/// stopped somewhat earlier, while it was waiting for its timer anyway.
+/// A stall is measured as the time by which the engine wakes up later than its timer was due. The
+/// process may have stopped somewhat earlier, while it was waiting for that timer anyway.
 struct StallHistory: Sendable {
     /// The shortest delay that counts as a stall. Even a busy scheduler wakes a thread sooner.
     private static let lengthMin = Duration.milliseconds(40)
     /// The most stalls that are kept. Older ones count as time in which the process ran.
     private static let countLimit = 64
 
-    /// Oldest first.
+    /// The recent stalls, oldest first.
     private var stalls: [Range<Instant>] = []
     private var nextTurn: Instant?
 
-    /// The engine has asked for a tick at this instant.
+    /// Records when the engine's timer is due. Waking up much later counts as a stall.
     mutating func expectTurn(by deadline: Instant) { nextTurn = deadline }
 
-    /// Notes that a turn of the engine begins, and records a stall if the turn is late.
+    /// Notes that the engine has woken up, and records a stall if its timer is overdue.
     ///
     /// - Returns: The length of the stall that ends now; nil if the engine is on time.
     mutating func ran(at now: Instant) -> Duration? {

@@ -9,7 +9,8 @@ struct StreamTrail: Hashable, Sendable {
         let at: Instant
     }
 
-    /// The number of marks over the remembered time. It sets the precision of a replica's age.
+    /// How many samples of the offset are kept over the remembered time. More samples give a
+    /// replica's age more precisely.
     private static let markCount: Int64 = 10
     /// Caps the estimated growth, in bytes, because reports may be wrong. No primary writes this
     /// much during one lease.
@@ -18,16 +19,17 @@ struct StreamTrail: Hashable, Sendable {
     /// write would seem to be a high rate.
     private static let rateTimeMin = Duration.milliseconds(400)
 
-    /// Oldest first.
+    /// Samples of the replication offset with their times, oldest first.
     private var marks: [Mark] = []
     /// When the primary was last heard.
     private(set) var last = Instant.zero
-    /// How far the stream was when the primary was last heard.
+    /// The replication offset that the primary has reported last.
     private(set) var end: UInt64 = 0
 
     /// Records an offset that the primary has reported.
     ///
-    /// - Parameter length: How far back marks are kept. The newest mark before that is kept too.
+    /// - Parameter length: How far back samples are kept. The newest sample before that is kept
+    ///   too.
     mutating func note(_ offset: UInt64, at now: Instant, keeping length: Duration) {
         last = now
         end = offset
@@ -37,13 +39,14 @@ struct StreamTrail: Hashable, Sendable {
         while marks.count > 1, marks[1].at.advanced(by: length) <= now { marks.removeFirst() }
     }
 
-    /// The end of the stream `age` before the primary was last heard; 0 if it is not known. Data
-    /// that ends before it was older than `age` at that time.
+    /// Returns the replication offset that the primary had `age` before its last report; 0 if it is
+    /// not known. A replica below this offset was lagging by more than `age`.
     func offset(before age: Duration) -> UInt64 {
         marks.last { $0.at.advanced(by: age) <= last }?.offset ?? 0
     }
 
-    /// When the primary last reported no more than `offset`; nil if that is too long ago.
+    /// Returns the last time at which a replica at `offset` had everything that the primary had
+    /// reported; nil if that is too long ago.
     func lastTime(within offset: UInt64) -> Instant? {
         end <= offset ? last : marks.last { $0.offset <= offset }?.at
     }

@@ -17,9 +17,10 @@ extension ClusterEngine {
     /// and periodically, because a snapshot can raise the level too.
     mutating func recordLevel() {
         let level = state.featureLevel
-        // This node may not understand what follows in the log.
+        // Stop if this binary is too old for the cluster's level, because it may not understand the
+        // following log entries.
         if level > settings.highestLevel { return leave(over: level) }
-        // The first entry names the level.
+        // The level is only known once the log's first entry is applied, so skip an empty state.
         guard !state.nodes.isEmpty, local.level.map({ level > $0 }) ?? true else { return }
         local.record(level)
         outbox.add(.record(local.stored))
@@ -49,7 +50,8 @@ extension ClusterEngine {
         gathered(.level(peerIdentity), to: id, from: local.id, at: now)
     }
 
-    /// The answers of a survey, for those that are members now.
+    /// Builds the result of a survey from the feature levels that the nodes have reported. Only
+    /// current members are listed.
     func survey(of levels: [NodeID: Int], seen: Revision) -> LevelSurvey {
         let members = state.nodes.map { LevelSurvey.Member(node: $0.id, level: levels[$0.id]) }
         return LevelSurvey(members: members, levels: settings.featureLevels, seen: seen)
@@ -65,7 +67,7 @@ extension ClusterEngine {
 }
 
 extension NodeAdmission {
-    /// The admission with the level of the joiner's binary.
+    /// Returns a copy that records the highest feature level of the joining node's binary.
     func by(_ joiner: PeerIdentity) -> NodeAdmission {
         var admission = self
         admission.level = joiner.level

@@ -27,7 +27,8 @@ package struct LevelSurvey: Equatable, Sendable {
         self.seen = seen
     }
 
-    /// The members that keep the cluster below the level.
+    /// The members that prevent a raise to `level`, because their binary is too old or they did not
+    /// answer.
     package func membersBelow(_ level: FeatureLevel) -> [Member] {
         var silent = 0
         if Mutant.silenceTakenForUpgrade.isPlanted { silent = .max }

@@ -9,7 +9,7 @@
 import GossipProtocol
 import RaftConsensus
 
-/// The steps and the blockers between a maintenance and its grant.
+/// What must happen before a maintenance window can be granted, and what blocks it.
 package struct MaintenancePlan: Hashable, Sendable {
     /// Moves a shard or the leadership away from one of the nodes.
     package enum Step: Hashable, Sendable {
@@ -38,7 +38,8 @@ package struct MaintenancePlan: Hashable, Sendable {
     package fileprivate(set) var blockers: [Blocker] = []
     /// The risks that the client has accepted, each as a clause for a message.
     package fileprivate(set) var acceptedRisks: [String] = []
-    /// The nodes that stop, and those that must go on running. All are asked before a grant.
+    /// The nodes that stop, and those that must keep running in their stead. All of them are asked
+    /// for their state before the window is granted.
     package fileprivate(set) var participants: [NodeID] = []
 
     package var isGrantable: Bool { steps.isEmpty && blockers.isEmpty }
@@ -51,7 +52,8 @@ package struct MaintenancePlan: Hashable, Sendable {
         self.init(maintenance.request, maintenance.id, view, readings)
     }
 
-    /// The plan of a request, which is last in the queue unless it repeats an open maintenance.
+    /// Plans a request that has not been submitted. It counts as last in the queue, unless the same
+    /// request is already open.
     package init(
         for request: MaintenanceRequest, in view: ClusterView,
         readings: MaintenanceReadings = MaintenanceReadings()
@@ -71,7 +73,8 @@ package struct MaintenancePlan: Hashable, Sendable {
     }
 }
 
-/// The answers of a plan's participants.
+/// What the nodes involved in a maintenance window have reported when they were asked before the
+/// grant.
 package struct MaintenanceReadings: Sendable {
     /// The process that has answered for each node. A node that is missing counts as down, because
     /// gossip notices a death late. Nil if nobody was asked.
@@ -99,7 +102,7 @@ private struct Assessment {
     /// The absent nodes, the nodes of the maintenances ahead, and the nodes of this plan.
     private let gone: Set<NodeID>
     private let due: Set<NodeID>
-    /// The index of each node's latest grant.
+    /// For each node, the log index at which it was last granted a maintenance window.
     private var lastGrants: [NodeID: Revision] = [:]
 
     private var state: ClusterState { view.state }
@@ -118,7 +121,8 @@ private struct Assessment {
             open[..<position] + open[position...].filter { $0.state == .granted && $0.id != id }
         due = Set(open.flatMap(\.nodes))
         let shards = Set(plan.nodes.compactMap { view.state.nodes[$0]?.shard })
-        // Only the primaries of these shards are asked for their links.
+        // Consider only the shards of the nodes to stop, because only their primaries were asked
+        // which replicas are connected.
         let unlinked = shards.sorted().flatMap { view.state.shards[$0]?.replicas ?? [] }
             .filter { readings.linkedReplicas?.contains($0) == false }
         let silent =
@@ -149,16 +153,16 @@ private struct Assessment {
         }
         for node in plan.nodes {
             if let job = state.runningCopy(on: node) { addBlocker(node, .conflictingJob(job.id)) }
-            // This blocker cannot be overridden. Every restart in a shard without replicas needs an
-            // override anyway, which would then hide this risk too.
+            // A client cannot override this blocker. Restarting a shard without replicas always
+            // needs an override, so that override would routinely hide this risk too.
             if let risk = readings.restartRisks[node] {
                 addBlocker(node, .notReady("node \(node.short) \(risk)"))
             }
         }
         plan.freeSpareCount = state.nodes.count { !own.contains($0.id) && isFreeSpare($0) }
         let impact = Impact(stopping: gone, in: view)
-        // A shard that is receiving its first slots appears only in the impact after the running
-        // moves, so compute that impact too.
+        // Also compute the impact for when the running migrations have finished, because a shard
+        // that is receiving its first slots is missing from the present impact.
         let later =
             state.movesUnderWay.isEmpty
             ? nil : Impact(of: .move(MigrationPlan([])), stopping: gone, in: view)
@@ -198,7 +202,8 @@ private struct Assessment {
         let name = "shard \(shard.id.short)"
         let subject = "shard:\(shard.id)"
         if let failover = state.runningFailover(of: shard.id) {
-            // Usually the maintenance has started this failover, so nobody should cancel it.
+            // Report "not ready" instead of a conflicting operation, which would invite the client
+            // to cancel the failover. Usually this maintenance has started it.
             return addBlocker(node, .notReady("\(name) is failing over (operation \(failover.id))"))
         }
         guard !absent.contains(shard.primary), state.outage(of: shard)?.kind != .unserved else {
@@ -239,10 +244,13 @@ private struct Assessment {
         plan.steps.append(.handOver(request))
     }
 
+    /// Blocks the maintenance until the in-sync replicas that are to stop have connected to their
+    /// primary.
+    ///
     /// After a handover, the new primary gives each in-sync replica a second to connect, and with
-    /// `sync` its writes wait meanwhile. A replica that is stopped before it has connected would
-    /// use up that second, whereas the primary notices a closed connection at once. The blocker
-    /// does not last, because a replica without a link leaves the in-sync set.
+    /// synchronous replication its writes wait meanwhile. Stopping a replica before it has
+    /// connected would stall writes for that whole second. The blocker is temporary, because a
+    /// replica that never connects leaves the in-sync set.
     private mutating func awaitLinks(in shard: Shard) {
         if Mutant.grantedBeforeLink.isPlanted { return }
         guard tolerance < .outage, let linked = readings.linkedReplicas else { return }

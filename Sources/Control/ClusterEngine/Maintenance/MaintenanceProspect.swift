@@ -37,7 +37,8 @@ package struct MaintenanceProspect: Hashable, Sendable {
         }
         let voters = view.voters
         let left = voters.count { !nodes.contains($0) }
-        // Do not refuse while a new cluster still has fewer voters than its target.
+        // Refuse if no quorum of voters would be left, unless the cluster is new and is still
+        // adding voters.
         if request.tolerance < .outage, left < voters.count, left <= voters.count / 2,
             voters.count >= view.raft.voterStatus.voterTarget
         {

@@ -1,5 +1,5 @@
-// These rules decide which nodes may begin a meeting with a *closed* node, which is one that
-// requires authentication (see "Access" in ClusterService/DESIGN.md).
+// These rules decide which nodes may request a join (a *meeting*) with a *closed* node, which is
+// one that requires authentication (see "Access" in ClusterService/DESIGN.md).
 //
 // The cluster secret proves that a peer is a node, but not who has asked that node for the meeting,
 // because an open node obeys any client. A closed peer proves nothing either, because an outsider
@@ -17,14 +17,14 @@ package enum AccessPosture: Equatable, Sendable {
     /// Credentials are required, and the node has a bootstrap token file.
     case closedByFile
 
-    /// Whether a node that has introduced itself as `own` takes part in a meeting that `asker` has
-    /// begun.
+    /// Whether this node, described by `own`, accepts a join request from the node described by
+    /// `asker`.
     func accepts(_ asker: Introduction, as own: Introduction) -> Bool {
         if self == .open || asker.isClosedByFile { return true }
         guard asker.credentials != 0 else { return false }
         if asker.credentials == own.credentials { return true }
-        // Let a removed node be invited: it has no slots to lose, and nobody can log in there to
-        // begin the meeting from its side.
+        // Let a node that was removed from its cluster be invited into another. It has no slots to
+        // lose, and nobody can log in to it to request the join from its side.
         return self == .closed && own.slots.isEmpty
             && JoinRule.verdict(left: asker, right: own) == .rightJoins
     }

@@ -13,7 +13,8 @@ extension ClusterEngine {
         guard acceptance.node == local.id, acceptance.cluster != local.cluster else {
             return
         }
-        // After a restart, the seal may be in the log but not applied yet.
+        // Do not answer until the log is applied. After a restart, the entry that commits this node
+        // to the join (the seal) may be in the log but not applied yet.
         guard state.nodes[local.id] != nil,
             state.nodes.count > 1 || raft.leadsWithFullKnowledge
         else { return }
@@ -28,13 +29,17 @@ extension ClusterEngine {
                 generation: local.identity.generation + 1, contact: peer.address))
     }
 
-    /// - Parameter boot: The new boot of this process; nil keeps the present one.
+    /// Switches this node to a new identity, which is first written to disk.
+    ///
+    /// - Parameter boot: The new boot number that identifies this process; nil keeps the present
+    ///   one.
     mutating func adopt(_ identity: NodeIdentity, as boot: Boot? = nil) {
         outbox.invalidateView()
         outbox.add(.adopt(local.beginAdoption(of: identity, as: boot)))
     }
 
-    /// The new identity is on disk, with an empty log.
+    /// Starts over as a member of the new cluster, once the new identity and an empty log are on
+    /// disk.
     package mutating func adopted(_ stored: StoredIdentity, at now: Instant) {
         for round in gather.takeRoundsOfMembers() { end(round) }
         endForwards(lateAt: .distantFuture)
@@ -80,9 +85,9 @@ extension ClusterEngine {
         endCalls()
     }
 
-    /// Answers the calls that only make sense in the old cluster. Meetings go on, because this
-    /// change of cluster may be their purpose. A call from a peer gets no answer: the peer is a
-    /// member of another cluster now.
+    /// Ends the pending requests after this node has changed its cluster. Join attempts continue,
+    /// because they may have caused the change. Requests from peers get no answer, because those
+    /// peers belong to the old cluster.
     private mutating func endCalls() {
         let error: ClusterError =
             local.identity.isFounder

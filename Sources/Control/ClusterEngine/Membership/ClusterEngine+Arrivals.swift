@@ -1,12 +1,13 @@
-// The target's side of a join. The target admits a sealed node and repeats the confirmation until
-// the node arrives or cancels its join. `ClusterEngine+Joining` describes the protocol.
+// The admitting cluster's side of a join. It adds the joining node to its log, and repeats the
+// confirmation until the node reports as a member ("arrives") or cancels its join.
+// `ClusterEngine+Joining` describes the protocol.
 
 import EmberCluster
 import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// A sealed node of another cluster requests admission.
+    /// Handles the request for admission from a node that has committed to joining this cluster.
     mutating func admissionAsked(
         _ admission: NodeAdmission, into cluster: ClusterID, request id: UInt64,
         from peer: PeerIdentity, at now: Instant
@@ -15,14 +16,14 @@ extension ClusterEngine {
             return outbox.reply(.refused(.notReady("the node is starting")), as: id, to: peer)
         }
         guard cluster == local.cluster else {
-            // The node is sealed for a cluster that this node has left. The answer names the
-            // present cluster.
+            // The sender wants to join a cluster that this node has left, so answer with this
+            // node's present cluster.
             let own = introduction(.confirm, at: now)
             return outbox.reply(.introduced(own), as: id, to: peer)
         }
         if let seal = state.seal {
-            // If both clusters are sealed for each other, the one with the smaller id removes its
-            // seal.
+            // If each of the two nodes is trying to join the other, the one with the smaller
+            // cluster id cancels its join.
             if seal.target == peer.cluster, local.cluster < peer.cluster {
                 takeBack(seal, .joinRefused(.sealed(target: local.cluster)), at: now)
             }
@@ -66,7 +67,7 @@ extension ClusterEngine {
 
     // MARK: The leader
 
-    /// Confirms the admission to each node that has not arrived.
+    /// Resends the confirmation to each admitted node that has not yet reported as a member.
     mutating func attendArrivals(at now: Instant) {
         for id in controllers.arrivals.due(for: state.arrivals, at: now) {
             guard let node = state.nodes[id] else { continue }

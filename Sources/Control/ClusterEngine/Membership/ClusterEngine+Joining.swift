@@ -46,7 +46,8 @@ extension ClusterEngine {
             identity: peerIdentity, intent: intent, nodeCount: UInt32(state.nodes.count),
             slots: SlotSet(state.slots.runs.map(\.range)), sealedFor: state.seal?.target,
             canAdmit: state.seal == nil && !isLost(at: now),
-            // Backup jobs do not count, because a single node with slots starts them by itself.
+            // A running operation means that this cluster wants others to join it. Backups do not
+            // count, because a single node with slots starts them by itself.
             isInviting: meetings.isInviting
                 || state.jobs.contains { !$0.status.isEnded && state.archiveJob($0.id) == nil },
             others: someOthers)
@@ -158,7 +159,8 @@ extension ClusterEngine {
         outbox.ask(question, as: request, to: peer.address)
     }
 
-    /// The other side has received our introduction, and we have received its answer.
+    /// Handles the answer that proves that both sides can reach each other. If the other cluster
+    /// can admit this node, this node commits to the join.
     private mutating func confirmed(
         _ introduction: Introduction, _ question: Joiner.Confirmation, at now: Instant
     ) {
@@ -186,7 +188,7 @@ extension ClusterEngine {
         let seal = ClusterSeal(
             target: target.cluster, contact: target.address, nonce: random.next())
         proposeInternally(.seal(seal), at: now)
-        // The seal is applied in moments, and the request for admission should follow at once.
+        // Wake up soon, so that admission is requested as soon as the entry above is applied.
         clock.wake(by: now.advanced(by: .milliseconds(10)))
     }
 
@@ -194,8 +196,8 @@ extension ClusterEngine {
 
     mutating func continueJoin(at now: Instant) {
         guard let seal = state.seal, let node = state.nodes[local.id] else { return }
-        // A user or a function library may have been added between the confirmation and the seal,
-        // so check again. Nothing can be added after the seal.
+        // Check again that the join discards no users or functions. They may have been added just
+        // before this node committed to the join (the seal), but not afterwards.
         guard
             !state.access.hasCredentials
                 || state.access.credentialDigest == joiner.targetCredentials
@@ -235,8 +237,9 @@ extension ClusterEngine {
         takeBack(seal, error, at: now)
     }
 
-    /// The contact is joining a third cluster. This node can find it there later, unless that
-    /// cluster waits for this node; then this node removes its seal.
+    /// Handles the answer that the node asked for admission is itself joining a third cluster. This
+    /// node waits and retries. The joins might wait for each other in a cycle, so it cancels its
+    /// own if its cluster id is smaller than the target's.
     private mutating func waitForContact(
         _ seal: ClusterSeal, _ error: ClusterError, at now: Instant
     ) {
@@ -245,9 +248,9 @@ extension ClusterEngine {
         takeBack(seal, error, at: now)
     }
 
-    /// The contact is in another cluster than the one that this node is sealed for. If no other
-    /// member of that cluster is known, the cluster is gone. This node then seals itself for the
-    /// contact's cluster.
+    /// Handles the answer that the node asked for admission has left the cluster that this node is
+    /// joining. If no other member of that cluster is known, this node cancels the join, and joins
+    /// the asked node's new cluster if it can.
     private mutating func followContact(_ introduction: Introduction, at now: Instant) {
         let contact = introduction.identity
         guard let seal = state.seal, contact.cluster != seal.target, !calls.isSealing,
@@ -257,11 +260,13 @@ extension ClusterEngine {
         own.sealedFor = nil
         let verdict = JoinRule.verdict(left: own, right: introduction)
         takeBack(seal, .joinRefused(.sealed(target: contact.cluster)), at: now)
-        // No client has asked to meet that cluster, so it must have the same access.
+        // No client has asked to join that cluster, so join it only if it has the same users and
+        // the same need for authentication.
         let isAlike =
             own.credentials == introduction.credentials
             && own.isClosedByFile == introduction.isClosedByFile
-        // A node that has founders finds its cluster by asking them.
+        // A node that is configured to form a cluster automatically does not follow, because it
+        // finds its cluster by asking the configured founding nodes.
         if verdict == .leftJoins, introduction.canAdmit, isAlike, !settings.forming.isOn {
             self.seal(into: introduction, at: now)
         }

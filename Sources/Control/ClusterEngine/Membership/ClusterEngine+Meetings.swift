@@ -1,5 +1,5 @@
-// Meetings: a service call or a job names an address, and the node there is to become a member of
-// the same cluster.
+// A *meeting* is an attempt to bring this node and the node at a given address into one cluster. A
+// client request or an operation starts it.
 
 import EmberCluster
 import RaftConsensus
@@ -43,7 +43,8 @@ extension ClusterEngine {
         outbox.ask(.introduce(introduction), as: meeting.id, to: meeting.target.address)
     }
 
-    /// The node at the address of a meeting has introduced itself.
+    /// Handles the other node's description of itself and its cluster, and decides which side joins
+    /// the other.
     mutating func targetIntroduced(
         _ introduction: Introduction, in id: UInt64, at now: Instant
     ) {
@@ -59,8 +60,8 @@ extension ClusterEngine {
         case .rightJoins: expect(introduction.identity, in: id)
         case .alreadyTogether: break
         case .refused(.sealed(let target)):
-            // Keep trying: the node is about to join that cluster, and can then be met as its
-            // member.
+            // Keep trying: the other node is about to join a third cluster, and the join can be
+            // retried once it is a member there.
             meetings.update(id) { $0.lastRefusal = .joinRefused(.sealed(target: target)) }
         case .refused(let refusal):
             endMeeting(id, .failure(.joinRefused(refusal)))
@@ -72,7 +73,8 @@ extension ClusterEngine {
     private mutating func expect(_ joiner: PeerIdentity, in id: UInt64) {
         guard let refusal = blocker(to: joiner) else { return }
         let error = ClusterError.joinRefused(refusal)
-        // The node may have arrived after it sent its answer, so it is asked again.
+        // The first such refusal is not final: the node may have completed its join after it sent
+        // its answer, so it is asked again.
         if case .memberElsewhere = refusal, meetings[id]?.lastRefusal != error {
             meetings.update(id) { $0.lastRefusal = error }
         } else {
@@ -88,8 +90,8 @@ extension ClusterEngine {
         if let outcome { endMeeting(meeting.id, outcome) }
     }
 
-    /// A stream to the address could not be opened, or it broke. Meetings that need it record the
-    /// failure.
+    /// Reports to the pending join attempts that a connection to the address could not be opened or
+    /// has broken. An attempt ends if it has been failing for long enough.
     mutating func meetingsUnreachable(
         _ address: NodeAddress, _ failure: ReachFailure, at now: Instant
     ) {
@@ -111,11 +113,12 @@ extension ClusterEngine {
         }
     }
 
-    /// Reports to waiting meetings with that cluster why the join does not succeed.
+    /// Passes the reason why a join has failed to all pending attempts to join with that cluster.
     mutating func notifyMeetings(with cluster: ClusterID, _ error: ClusterError) {
         founders.refused(by: cluster, error)
         for meeting in meetings where meeting.peer?.identity.cluster == cluster {
-            // The other node may have applied an old state, so it is asked once more.
+            // Give up only on the second identical refusal, because the first may come from an
+            // outdated state of the other node.
             meetings.update(meeting.id) { $0.lastRefusal = error }
             if !error.isRetryable, meeting.lastRefusal == error {
                 endMeeting(meeting.id, .failure(error))
@@ -123,8 +126,8 @@ extension ClusterEngine {
         }
     }
 
-    /// The node was removed before it arrived. Meetings with it must end, or they would add it
-    /// again.
+    /// Ends the join attempts with a node that was removed before it completed its join. They would
+    /// otherwise add the node again.
     mutating func endMeetings(with node: NodeID) {
         for meeting in meetings where meeting.peer?.identity.node == node {
             endMeeting(meeting.id, .failure(.joinRefused(.removed)))

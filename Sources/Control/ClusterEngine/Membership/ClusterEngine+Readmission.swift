@@ -14,7 +14,8 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// Others have seen a later boot of this node than its disk remembers.
+    /// Handles the news that a later process of this node has run than its disk remembers. The disk
+    /// is therefore outdated, so the node stops voting and asks to be readmitted.
     mutating func superseded(by later: Boot, at now: Instant) {
         if !local.awaitsReadmission {
             outbox.log(.bootSuperseded(by: later))
@@ -52,8 +53,8 @@ extension ClusterEngine {
         clock.wake(at: now)
     }
 
-    /// Whether the sender is an earlier boot of its node, or runs on the disk of one. If so, it is
-    /// sent a reply that says so.
+    /// Whether a later process of the sender's node is known, which means that the sender is an old
+    /// process or runs on an old copy of the disk. If so, the sender is notified.
     mutating func isOutdated(_ peer: PeerIdentity) -> Bool {
         guard let known = newestBoot(of: peer.node), peer.boot.isOutdated(by: known) else {
             return false
@@ -65,8 +66,8 @@ extension ClusterEngine {
         return true
     }
 
-    /// Notifies a member that it has lost entries which it had acknowledged. Whatever its boot
-    /// epoch is, it gets the same reply as if a later boot had been seen.
+    /// Notifies a member that it has lost log entries which it had acknowledged. It gets the same
+    /// reply as a node that was started from an outdated disk, so that it asks to be readmitted.
     mutating func reportForgetful(_ member: RaftID) {
         guard let node = addresses.node(of: member), let address = address(of: member)
         else { return }
@@ -74,8 +75,8 @@ extension ClusterEngine {
         outbox.send(.reply(id: 0, .superseded(by: latest.next(nonce: 0))), to: address)
     }
 
-    /// Proposes this node's readmission. A search for clones comes first, so that two processes do
-    /// not replace each other for ever.
+    /// Proposes that this node be added again as a fresh Raft member. It first checks that no other
+    /// process has its node id, so that two processes do not keep replacing each other.
     mutating func requestReadmission(at now: Instant) {
         guard let nonce = local.readmission?.nonce else { return }
         if isRejoining { return requestRejoin(with: nonce, at: now) }
@@ -98,7 +99,8 @@ extension ClusterEngine {
                 node: local.id, cluster: local.cluster, raftID: RaftID(node.raftID),
                 generation: local.identity.generation + 1,
                 contact: leaderAddress ?? anybody()),
-            // Later than any boot that other members know.
+            // Choose a boot number above any that other members have seen, or they would reject
+            // this process as outdated.
             as: local.readmission?.lastBoot.next(nonce: local.boot.nonce))
     }
 }

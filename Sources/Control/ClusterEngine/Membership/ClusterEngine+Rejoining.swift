@@ -1,6 +1,7 @@
-// A node that the planner has removed as lost comes back as a spare (see "Planner and impact" in
-// ClusterEngine/DESIGN.md). It never leaves its cluster, so it keeps the users, and needs neither a
-// seal nor founders. This is a readmission (`ClusterEngine+Readmission`) with another entry.
+// A node that the planner has removed because it was down for too long comes back as a spare (see
+// "Planner and impact" in ClusterEngine/DESIGN.md). It never leaves its cluster, so it keeps the
+// users and skips the join protocol. This works like a readmission (`ClusterEngine+Readmission`),
+// but with a different log entry.
 //
 //   1) The members let it read the log, and ignore its other messages.
 //   2) It applies its own removal, records that its log must not be trusted, and stops its gossip.
@@ -27,7 +28,8 @@ extension ClusterEngine {
         switch request {
         case .standing: standingAsked(as: id, by: peer, at: now)
         case .topology(let request): topologyAsked(request, id: id, by: peer, at: now)
-        // Another process may have rejoined in an entry that is not applied here yet.
+        // Answer "unsure", because another process with the sender's node id may have rejoined in a
+        // log entry that is not applied here yet.
         case .findClone: outbox.reply(.clone(.unsure), as: id, to: peer)
         case .propose(let command):
             // Refuse any other proposal at once. The node makes one change at a time, so an
@@ -70,7 +72,8 @@ extension ClusterEngine {
         clock.wake(at: now)
         guard isRejoining else {
             if let final = state.tombstones[local.id] { return removalHeard(at: final.revision) }
-            // The log lists this node, with the nonce of another process. That one may be alive.
+            // Another process has rejoined with this node's id, so check whether that process is
+            // still alive.
             if !isSilent { clones.begin(isSilent: false, at: now) }
             return
         }
@@ -80,8 +83,8 @@ extension ClusterEngine {
         raft.abstain(at: now)
     }
 
-    /// Proposes this node's return as a spare. No search for clones is needed first, because the
-    /// log accepts only one such entry.
+    /// Proposes this node's return as a spare. There is no need to check first for another process
+    /// with the same node id, because the log accepts only one such proposal.
     mutating func requestRejoin(with nonce: UInt64, at now: Instant) {
         if let text = rejoiningBlocker, founders.takeLogLine(text, at: now) {
             outbox.log(.notFormed(text))

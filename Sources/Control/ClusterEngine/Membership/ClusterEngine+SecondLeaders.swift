@@ -29,7 +29,8 @@ extension ClusterEngine {
             && raft.configuration.voters == [local.raftID]
     }
 
-    /// A forced node searches for another leader before it leads for the first time.
+    /// Delays the first election of a node started with `--force-new-configuration`, so that it has
+    /// time to find out whether the cluster has another leader.
     mutating func delayElection(at now: Instant) {
         guard isForcedSoleVoter, (recovery.remembered ?? state).nodes.count > 1 else { return }
         raft.putOffElection(until: now.advanced(by: LeaderPoll.timeout))

@@ -1,5 +1,6 @@
-// Which of two clusters joins the other (see "Joining" in ClusterEngine/DESIGN.md). A pure rule
-// over what both sides say of themselves, so that both come to the same conclusion.
+// Decides which of two clusters joins the other (see "Joining" in ClusterEngine/DESIGN.md). The
+// rule depends only on how the two sides describe themselves, so both reach the same conclusion. A
+// node is *sealed* once it has recorded in its log that it will join a certain cluster.
 
 import EmberCluster
 import WireCodec

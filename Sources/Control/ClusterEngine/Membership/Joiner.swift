@@ -1,7 +1,7 @@
 import EmberCluster
 
-/// The progress of this node's join into another cluster. It is kept only in memory; the seal in
-/// the log is the durable part.
+/// The progress of this node's join into another cluster. It is kept only in memory. The durable
+/// part is the *seal*, a log entry that commits the node to the join.
 ///
 ///     alone ──▶ confirming ──▶ sealed: asking one contact after the other ──▶ member
 ///       ▲            │                │
@@ -13,7 +13,7 @@ struct Joiner: Sendable {
         let target: ClusterID
     }
 
-    /// The next step of a sealed node.
+    /// The next step of a node that has committed to a join.
     enum Step: Equatable, Sendable {
         case ask(NodeAddress)
         /// Nobody has admitted this node in time.
@@ -22,16 +22,17 @@ struct Joiner: Sendable {
 
     /// The questions without an answer, oldest first.
     private var confirmations: [Confirmation] = []
-    /// Nonce of the seal that the following fields belong to.
+    /// Identifies the join attempt that the following fields belong to.
     private var nonce: UInt64?
-    /// When this process first saw the seal.
+    /// When this process first saw the log entry that commits it to the join. The join's timeout
+    /// counts from here.
     private var since = Instant.zero
     /// Members of the target that can be asked. The first one is asked next.
     private var contacts: [NodeAddress] = []
     private var lastAsked = Instant.zero
     /// The number of the last request. Answers with other numbers are ignored.
     private(set) var request: UInt64 = 0
-    /// When the contact first answered that it is sealed itself.
+    /// When the node asked for admission first answered that it is itself joining another cluster.
     private var blockedSince: Instant?
     /// The join into this cluster was cancelled. Until the given time it does not begin again.
     private var declined: (target: ClusterID, reason: ClusterError, until: Instant)?
@@ -58,10 +59,11 @@ struct Joiner: Sendable {
         return confirmations.remove(at: position)
     }
 
-    /// Forgets the open questions, so that a late answer to one of them no longer leads to a seal.
+    /// Forgets the unanswered questions to other clusters, so that a late answer no longer starts a
+    /// join.
     mutating func dropConfirmations() { confirmations = [] }
 
-    /// Stores the members to ask. Call this before the seal is proposed.
+    /// Stores the members to ask for admission. Call this before the node commits to the join.
     mutating func prepare(_ contacts: [NodeAddress]) { self.contacts = contacts }
 
     mutating func decline(_ target: ClusterID, with reason: ClusterError, until end: Instant) {
@@ -75,7 +77,8 @@ struct Joiner: Sendable {
 
     // MARK: Sealed
 
-    /// Decides whether the sealed node asks a contact for admission or gives up.
+    /// Decides whether the joining node asks a member of the other cluster for admission, or gives
+    /// up.
     ///
     /// - Returns: Nil while the last request may still be answered.
     mutating func nextStep(
@@ -89,7 +92,7 @@ struct Joiner: Sendable {
         return .ask(contacts.first ?? seal.contact)
     }
 
-    /// Resets the timers and contacts if this process has not seen the seal before.
+    /// Resets the timers and the members to ask if `seal` belongs to a new join attempt.
     private mutating func takeUp(_ seal: ClusterSeal, at now: Instant) {
         guard nonce != seal.nonce else { return }
         nonce = seal.nonce
@@ -105,14 +108,15 @@ struct Joiner: Sendable {
         self.request = request
     }
 
-    /// A member of the target has sent a message from this address.
+    /// Adds the address of a member of the cluster being joined to those that can be asked for
+    /// admission.
     mutating func heard(_ address: NodeAddress) {
         if contacts.contains(address) { return }
         contacts.append(address)
         if contacts.count > Self.contactLimit { contacts.removeFirst() }
     }
 
-    /// The node at this address is not a member of the target.
+    /// Stops asking the node at this address, because it is no member of the cluster being joined.
     ///
     /// - Returns: Whether another contact is left. It is asked at once.
     mutating func drop(_ address: NodeAddress) -> Bool {
@@ -130,7 +134,7 @@ struct Joiner: Sendable {
         if contacts.count > 1 { contacts.append(contacts.removeFirst()) }
     }
 
-    /// The contact answers that it is sealed itself.
+    /// Records that the node asked for admission is itself joining another cluster.
     ///
     /// - Returns: For how long the contact has been giving this answer.
     mutating func blocked(at now: Instant) -> Duration {

@@ -6,7 +6,7 @@ import WireCodec
 struct Meeting: Identifiable, Sendable {
     enum Origin: Equatable, Sendable {
         case service(CallID)
-        /// A job has asked for the meeting, with the node at this index of its targets.
+        /// An operation has requested the join, with the node at this index of its targets.
         case job(JobID, target: Int)
     }
 
@@ -19,22 +19,23 @@ struct Meeting: Identifiable, Sendable {
     var peer: Introduction?
     /// When this node last introduced itself.
     var askedAt = Instant.zero
-    /// Applied index when the meeting began. Nodes with a higher Raft id were admitted because of
-    /// this meeting, or at the same time.
+    /// The applied log index when this join attempt began. A node's Raft id is the index of its
+    /// admission, so nodes with a higher id were admitted since then.
     var begunAt: Revision
     /// The bus address that cannot be reached, and the time of the first failure.
     var failing: (bus: String, since: Instant)?
     /// Why the last attempt failed. The caller gets this error if the meeting times out.
     var lastRefusal: ClusterError?
 
-    /// The job that has asked for the meeting; nil if a service call has.
+    /// The operation that has requested this join; nil if a client has requested it directly.
     var job: JobID? {
         if case .job(let id, _) = origin { id } else { nil }
     }
 
-    /// A stream to the address could not be opened, or it broke.
+    /// Records that a connection to the address could not be opened or has broken.
     ///
-    /// - Returns: The result, if the meeting waits for this address and has waited long enough.
+    /// - Returns: The error with which to give up, if this join needs the address and has been
+    ///   failing for long enough; otherwise nil.
     mutating func unreachable(
         _ address: NodeAddress, _ failure: ReachFailure, timeout: Duration, at now: Instant
     ) -> ClusterError? {
@@ -46,8 +47,8 @@ struct Meeting: Identifiable, Sendable {
         return since.advanced(by: timeout * (failure.isDefinite ? 1 : 3)) <= now ? error : nil
     }
 
-    /// The other side has introduced itself. This does not prove that it is reachable at the
-    /// address that it announces.
+    /// Stores the other side's description of itself. A failure to reach the address that it
+    /// announces is not cleared, because its answer does not prove that this address works.
     mutating func introduced(_ introduction: Introduction) {
         peer = introduction
         if failing?.bus == target.bus { failing = nil }
@@ -92,7 +93,7 @@ struct Meeting: Identifiable, Sendable {
     }
 }
 
-/// The meetings under way, in the order of their numbers.
+/// The pending attempts to join with other nodes, ordered by id.
 struct MeetingBook: Sendable {
     private var meetings = OrderedTable<Meeting>()
 
@@ -100,7 +101,7 @@ struct MeetingBook: Sendable {
 
     var isInviting: Bool { meetings.contains { $0.intent == .invite } }
 
-    /// Meetings that a call of the service layer waits for.
+    /// The number of join attempts that a client is waiting for, as opposed to an operation.
     var servicedCount: Int { meetings.count { $0.job == nil } }
 
     mutating func add(_ meeting: Meeting) {

@@ -4,7 +4,7 @@ import WireCodec
 /// Searches for other processes with this node's identity, and passes on the searches of others.
 /// `ClusterEngine+Clones` describes the protocol.
 struct CloneWatch: Sendable {
-    /// The search runs while another process may have the same node identity.
+    /// The state of a search for another process with this node's id.
     struct Search: Sendable {
         /// True at the start of the process: it sends and handles nothing else during the search.
         let isSilent: Bool
@@ -16,7 +16,7 @@ struct CloneWatch: Sendable {
         fileprivate var clear: Set<NodeID> = []
         /// Members that have recently heard another process.
         fileprivate var hearing: Set<NodeID> = []
-        /// Time of the latest such answer. These members may not have answered since then.
+        /// When a member last answered that it has recently heard another process.
         fileprivate var heardAt = Instant.zero
         /// Another process is alive, so this process is about to end.
         fileprivate var isFound = false
@@ -37,14 +37,16 @@ struct CloneWatch: Sendable {
 
     /// Pause between two rounds of questions.
     private static let interval = Duration.milliseconds(100)
-    /// How long a process stays silent when nobody answers. Without a quorum it can change nothing.
-    /// But if addresses have changed, the others can find it only after it speaks.
+    /// How long a starting process waits for answers before it proceeds without them. That is safe,
+    /// because without a quorum it can change nothing. It must not wait for ever, because if
+    /// addresses have changed, the others can find it only after it sends messages.
     private static let timeout = Duration.seconds(10)
     /// Maximum number of stored questions. A question that is dropped is asked again.
     private static let questionLimit = 64
 
     private(set) var search: Search?
-    /// The process that the log named during the last search before a readmission.
+    /// The process that the log named for this node during the last search for a duplicate; nil
+    /// unless this node is asking to be readmitted.
     private var searchedBoot: Boot?
     private var questions: [Question] = []
     /// The last process that this node refused as a second process with its identity.
@@ -133,7 +135,7 @@ struct CloneWatch: Sendable {
 
     // MARK: Answering
 
-    /// Another process with this node's identity asks.
+    /// Records that a second process with this node's id was refused.
     ///
     /// - Returns: Whether that process differs from the last one refused, so that it is logged
     ///   once.

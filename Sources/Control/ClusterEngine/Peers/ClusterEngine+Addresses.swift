@@ -8,13 +8,14 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// Proposes the next entry that brings the log up to date with this node: its zone, host,
-    /// arrival, address or further ports.
+    /// Proposes the next log entry that updates the cluster's record of this node: its zone, host,
+    /// completed join, address, or TLS and Sentinel ports.
     mutating func reportSelf(at now: Instant) {
         guard let node = state.nodes[local.id], state.seal == nil,
             !calls.hasEngineChange
         else { return }
-        // Zone, host and client address come first: nodes get work as soon as they have arrived.
+        // Record the zone, host and client address before completing the join, because the node may
+        // be assigned to a shard right after that.
         if !node.hasFixedZone, node.zone != settings.zone {
             proposeInternally(.labelNode(local.id, zone: settings.zone), at: now)
         } else if let entry = descriptionEntry(for: node) {

@@ -19,7 +19,8 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// Whether this process still searches for another one and must not send anything else.
+    /// Whether this process is still checking that no other process has its node id. It sends no
+    /// other messages until then.
     package var isSilent: Bool { clones.isSilent }
 
     // MARK: Asking
@@ -45,7 +46,7 @@ extension ClusterEngine {
     }
 
     /// For how long after its last message a process counts as recently heard. The lease length
-    /// comes from the log on disk, because a process that is still silent has not applied its log.
+    /// comes from the log on disk, because this is needed at startup, before the log is applied.
     private var hearingTime: Duration {
         let length = recovery.remembered?.settings.effectiveLease ?? leaseLength
         return settings.drift.lengthened(length)
@@ -82,7 +83,7 @@ extension ClusterEngine {
         if node == local.id {
             return answerClone(boot, request: request, from: peer)
         }
-        // Forward a question only once.
+        // Ignore a question that another member has forwarded, so that it is not forwarded again.
         guard peer.node == node else { return }
         let report = gossip.report(of: node)
         var addresses = [state.nodes[node]?.address, report?.heardAddress].compactMap { $0 }
@@ -105,7 +106,8 @@ extension ClusterEngine {
         _ boot: Boot, request: UInt64, from peer: PeerIdentity
     ) {
         guard boot != local.boot else { return }
-        // Only the process that the log names may stop others. Otherwise two could stop each other.
+        // The answer "alive" makes the asking process exit, so only the process that is registered
+        // in the log may give it. Otherwise two duplicates could stop each other.
         guard clones.search == nil, !local.awaitsReadmission,
             state.processes[local.id]?.boot == local.boot
         else { return outbox.reply(.clone(.unsure), as: request, to: peer) }
@@ -115,8 +117,9 @@ extension ClusterEngine {
         outbox.reply(.clone(.alive(local.boot, at: local.address)), as: request, to: peer)
     }
 
-    /// Handles messages while this process is silent, messages from another process of this node,
-    /// and searches by others.
+    /// Handles the messages that detect two processes with the same node id. All messages come here
+    /// while this process does that check at startup, and only a notice of removal is handled
+    /// besides.
     mutating func dispatchOfClones(
         _ message: BusMessage, from peer: PeerIdentity, at now: Instant
     ) {

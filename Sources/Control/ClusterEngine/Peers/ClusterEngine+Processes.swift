@@ -11,8 +11,9 @@ import WireCodec
 extension ClusterEngine {
     /// The newest known process of a node; nil when none is known.
     ///
-    /// The log has priority. Gossip accepts any sender with a higher number, and loses everything
-    /// at a restart.
+    /// The process that the log names is preferred, unless gossip knows one with a higher boot
+    /// number. Gossip is less reliable, because it believes any sender and forgets everything at a
+    /// restart.
     package func newestBoot(of node: NodeID) -> Boot? {
         let named = (state.processes[node] ?? recovery.processes[node])?.boot
         guard let heard = gossip.report(of: node)?.boot, heard != .none else { return named }
@@ -25,7 +26,8 @@ extension ClusterEngine {
         state.processes[request.peer?.node ?? local.id]?.boot == request.key.boot
     }
 
-    /// A process that the log does not name requests a lease.
+    /// Handles a lease request from a newly started process. Proposes to register it in the log
+    /// once the node's previous process can no longer serve.
     mutating func admitHolder(_ request: LeaseGranter.Request, at now: Instant) {
         let node = request.peer?.node ?? local.id
         let boot = request.key.boot
@@ -50,8 +52,8 @@ extension ClusterEngine {
         if !calls.hasEngineChange(of: command) { proposeInternally(command, at: now) }
     }
 
-    /// Whether the process that acts for the node has ended for sure. A process stops serving
-    /// before it says goodbye.
+    /// Whether the node's registered process is known to have crashed or shut down. It can then no
+    /// longer serve, because a process stops serving before it announces its shutdown.
     func hasEnded(_ node: NodeID) -> Bool {
         guard let report = gossip.report(of: node) else { return false }
         return report.hasEnded && report.boot == state.processes[node]?.boot
@@ -76,8 +78,9 @@ extension ClusterEngine {
 
     /// The message that the witness sends when this process dies.
     ///
-    /// Nil while another process may be the node: the others would think that the node has died.
-    /// Nil also when this binary does not know the cluster's level.
+    /// It is nil while another process may have the same node id, because the members would then
+    /// take a running node for dead. It is also nil if this binary is too old for the cluster's
+    /// feature level.
     package var deathNotice: DeathNotice? {
         guard clones.search == nil, state.featureLevel <= settings.highestLevel else { return nil }
         let others = state.nodes.filter { $0.id != local.id && $0.address != .none }
@@ -100,7 +103,8 @@ extension ClusterEngine {
         return shard
     }
 
-    /// The log now names this process. Its waiting lease requests are handled again.
+    /// Handles the log entry that registers a node's new process, and resumes the lease requests
+    /// that have waited for it.
     mutating func processAdmitted(_ process: NodeProcess, at now: Instant) {
         if process.id == local.id, process.boot == local.boot {
             if let leaseKey, leaseKey.primarySince == applied.rawValue {

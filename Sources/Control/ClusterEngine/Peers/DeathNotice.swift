@@ -9,7 +9,8 @@ package struct DeathNotice: Hashable, Sendable {
     /// The members to notify. Voters come first, because they decide on the failover.
     package let receivers: [NodeAddress]
 
-    /// The packet as the witness sends it. Only the witness knows the last offset of the stream.
+    /// Returns the packet with the dead process's last replication offset filled in, which only the
+    /// witness knows.
     package func packet(endingAt offset: UInt64) -> GossipPacket {
         var packet = packet
         packet.streamEnd = packet.streamEnd.map {

@@ -1,8 +1,8 @@
 import EmberCluster
 import WireCodec
 
-/// The `--restart-wait-ms` that each other member has announced on its stream. The table is kept
-/// only in memory.
+/// The `--restart-wait-ms` setting of each other member, as announced on its cluster bus
+/// connection. The table is kept only in memory.
 struct RestartWaits: Sendable {
     private var latest: [NodeID: Duration] = [:]
 

@@ -2,7 +2,8 @@ package import EmberCluster
 import RaftConsensus
 package import WireCodec
 
-/// The identity file: the node's identity, its latest process, and the place of its disk.
+/// The contents of the identity file: the node's identity, its latest process, and the kernel and
+/// directory in which it ran.
 ///
 /// A node reads this file first. So an older version learns from ``level`` that it cannot read the
 /// rest of the directory.
@@ -15,7 +16,7 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
     /// Feature level of the node's cluster, as far as the node has applied it. Nil before its
     /// first entry.
     package var level: FeatureLevel?
-    /// The last attempt to recover the quorum that this node has promised (see
+    /// The latest attempt to recover a lost quorum that this node has promised to take part in (see
     /// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md).
     package var promise: Timeline?
 
@@ -51,7 +52,8 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
             contact: try reader.optional("contact"))
         let epoch = BootEpoch(try reader.number("boot epoch", limit: Int(UInt32.max >> 1)))
         guard reader.remaining > 0 else {
-            // The file has an old format and is not damaged. The level lets the node report that.
+            // A file that ends here has an old format. Return it with a special level, so that the
+            // node reports an old format instead of a damaged file.
             boot = Boot(epoch: epoch, nonce: 0)
             place = .unknown
             level = .unnamed

@@ -7,9 +7,10 @@ package struct ClusterPlan: Hashable, Sendable {
     /// One way in which the cluster is not as its spec says now.
     package struct Difference: Hashable, Sendable {
         package let goal: Goal
-        /// `cluster:<id>`, `shard:<id>`, `node:<id>` or `slot:<number>`.
+        /// What differs from the spec: `cluster:<id>`, `shard:<id>`, `node:<id>` or
+        /// `slot:<number>`.
         package let subject: String
-        /// A clause, such as "shard 1a2b3c4d has 1 of 2 copies".
+        /// Describes the difference, such as "shard 1a2b3c4d has 1 of 2 copies".
         package let message: String
         /// Whether the difference is only advice, so that the cluster counts as converged despite
         /// it.
@@ -18,19 +19,19 @@ package struct ClusterPlan: Hashable, Sendable {
 
     package struct Step: Hashable, Sendable {
         package let goal: Goal
-        /// A change of members, a handover or a migration. A step that is not ready may name a
-        /// shard that an earlier step will make under another id.
+        /// The operation to start: a change of members, a handover or a migration. If an earlier
+        /// step has yet to create the shard, the shard id here is only a placeholder.
         package let job: Job.Kind
-        /// A clause, such as "node 1a2b3c4d is lost".
+        /// Why the step is needed, such as "node 1a2b3c4d is lost".
         package let reason: String
         /// Whether it can start now. The others wait for earlier steps, for operations under way,
         /// or for a blocker.
         package internal(set) var isReady: Bool
     }
 
-    /// Why a difference has no step, or why steps do not start.
+    /// Why the autopilot cannot correct a difference from the spec, or cannot start a planned step.
     package struct Blocker: Hashable, Sendable {
-        /// The raw value is its name in the REST API.
+        /// The kind of blocker. The raw value is its name in the REST API.
         package enum Code: String, Hashable, Sendable, CaseIterable {
             /// A node may still come back, a copy is under way, or the load is being watched.
             case waiting
@@ -84,7 +85,8 @@ package struct ClusterPlan: Hashable, Sendable {
     package internal(set) var blockers: [Blocker] = []
     /// The losses of keys that the steps would cause, and that the spec accepts.
     package internal(set) var acceptedRisks: [Risk] = []
-    /// The goals that a node's lack of memory affects. A plan without readings lacks their steps.
+    /// The goals of the spec whose steps depend on a node being short of memory. A plan that is
+    /// made without the nodes' memory reports lacks those steps.
     package internal(set) var goalsShortOfMemory: Set<Goal> = []
 
     /// Whether the cluster matches its spec in all goals that are not off, apart from advice.
@@ -94,7 +96,8 @@ package struct ClusterPlan: Hashable, Sendable {
     package var lastingBlockers: [Blocker] { blockers.filter { $0.code != .waiting } }
 }
 
-/// The planner's inputs beside the view. They come from the nodes, and any may be missing.
+/// The memory and load measurements that the planner uses in addition to the cluster state. They
+/// come from the nodes, and any may be missing.
 package struct PlannerReadings: Sendable {
     /// The memory of each node; empty if the nodes were not asked. If they were asked, no keys are
     /// moved to a node that has not answered.

@@ -24,7 +24,8 @@ private struct Shortlist<Candidate> {
 }
 
 extension Planner {
-    /// The position of the spare that adds most to the group; nil if none can hold its keys.
+    /// Returns the position of the best spare to add to the shard `group`; nil if no spare can hold
+    /// its keys.
     ///
     /// - Parameters:
     ///   - group: Nil for the primary of a new shard.
@@ -61,7 +62,8 @@ extension Planner {
         // Prefer a spare with as much memory as the primary, whose keys can grow up to its limit.
         choice.minimize { max(0, capacity - (readings.memory[spares[$0].id]?.capacity ?? .max)) }
         choice.minimize { spares[$0].site.overlap(with: sites).rest }
-        // A node that is a spare already need not wait for an earlier step.
+        // Prefer a node that is a spare already to one that an earlier step of the plan must free
+        // first.
         choice.prefer { !spares[$0].isTouched }
         choice.minimize { -supply[spares[$0].domain] }
         return choice.best
@@ -71,7 +73,8 @@ extension Planner {
         spare.node.promotion != .mustNot && view.cutLink(againstPromoting: spare.id) == nil
     }
 
-    /// Whether the node is on probation for an impairment, or for flapping.
+    /// Whether the node is still distrusted ("on probation") because it was recently impaired or
+    /// kept going up and down.
     func hasRecentDefect(_ member: Layout.Member) -> Bool {
         guard member.isOnProbation, let record = view.state.failures[member.id] else {
             return false
@@ -79,9 +82,9 @@ extension Planner {
         return record.hasShownDefect
     }
 
-    /// For each failure domain, the number of its spares plus the members that it already has in
-    /// the lacking groups. The domain with the highest count is used first, so that the last group
-    /// still has a choice.
+    /// Counts, for each failure domain (zone or host), its spares plus its members in the shards
+    /// that need spares. Spares are taken from the domain with the highest count first, so that the
+    /// last shard can still get one from a domain that it lacks.
     private func domainSupply(for lacking: [Int]) -> [Int] {
         var counts = [Int](repeating: 0, count: layout.nameCount)
         for spare in layout.spares where spare.isUsable { counts[spare.domain] += 1 }
@@ -101,7 +104,7 @@ extension Planner {
         return choice.best
     }
 
-    /// The replica that the group needs least.
+    /// The replica that the shard needs least, and that is therefore released first.
     func surplus(of group: Layout.Group) -> Layout.Member? {
         let others = layout.groups.filter { $0.isServing && $0.id != group.id }
         let crowded = others.filter(canSeparate)
@@ -114,7 +117,8 @@ extension Planner {
         }
         var choice = Shortlist(group.replicas.filter(\.isUsable))
         choice.prefer { view.state.ownImpairment(of: $0.id) != nil }
-        // The group keeps its failure domains and a second host, and another group may gain one.
+        // Prefer a replica whose release leaves the shard with all its failure domains and with two
+        // hosts. Then prefer one that would give another shard a new domain or host.
         choice.prefer { shares(\.domain, $0) }
         choice.prefer { member in !group.members.filter { $0.id != member.id }.areOnOneHost }
         choice.prefer { member in
@@ -124,11 +128,11 @@ extension Planner {
         }
         choice.prefer { member in crowded.contains { addsDomain(member, to: $0) } }
         choice.prefer { member in crowded.contains { separates(member, $0) } }
-        // A replica that has no complete copy yet is no loss.
+        // Prefer to release a replica that is not in sync yet, because no complete copy is lost.
         choice.prefer { $0.inSync == nil }
         choice.prefer(\.isOnProbation)
         choice.prefer { member in lacking.contains { addsDomain(member, to: $0) } }
-        // The group keeps the replicas that would make good primaries.
+        // Keep the replicas that would make good primaries.
         choice.prefer { $0.node.promotion == .mustNot }
         choice.prefer { shares(\.host, $0) }
         choice.prefer { !spec.preferredZones.contains($0.node.zone) }
