@@ -106,7 +106,8 @@ package struct PlannerReadings: Sendable {
     package var slotBytes: SlotWeights?
     /// The load of each slot in the spec's measure; nil until it was watched for a whole window.
     package var load: SlotWeights?
-    /// The reports that ``load`` sums up. A shard is overloaded only if it is so in each of them.
+    /// The individual load reports of which ``load`` is the median. A shard counts as overloaded
+    /// only if it is overloaded in every report.
     package var loadReports: [SlotWeights] = []
 
     package init() {}

@@ -9,7 +9,7 @@ struct Layout {
             /// Down, and may still come back within the wait; or under maintenance; or it holds
             /// keys that its primary has lost. The planner neither replaces nor uses such a member.
             case away
-            /// Down for longer than the repair wait.
+            /// Down for longer than the spec's repair wait, so the planner replaces it.
             case lost
         }
 
@@ -25,7 +25,8 @@ struct Layout {
         var inSync: InSyncMember?
         /// The state of the open maintenance that covers the node; nil if there is none.
         let maintenance: Maintenance.State?
-        /// Whether a step of the plan changes its role.
+        /// Whether a step that is already planned changes this node's role. Further steps for the
+        /// node must wait for that one.
         var isTouched = false
         /// Whether it is failing, or has failed a short while ago; see ``FailureRecord``.
         var isOnProbation = false
@@ -37,13 +38,15 @@ struct Layout {
         /// Whether the node will remain a member of its shard: it is not lost, leaving or
         /// defective.
         var isStaying: Bool { status != .lost && !node.isLeaving && defect == nil }
-        /// Whether it can be given a role.
+        /// Whether the planner may make this node a primary or a replica: it is up, not leaving and
+        /// not defective.
         var isUsable: Bool { status == .up && !node.isLeaving && defect == nil }
     }
 
     enum Defect: Equatable {
         case impaired(Impairment.Cause)
-        /// Its failures add up to the repair wait, with only short returns between them.
+        /// The node keeps failing with only short returns in between, and its total downtime has
+        /// reached the spec's repair wait.
         case flapping
         /// The keys of its shard have outgrown its memory limit.
         case tooSmall
@@ -69,7 +72,7 @@ struct Layout {
         var isServing: Bool
         /// Whether it is getting another primary, or exists only in the model.
         var isChanging = false
-        /// Whether a step of the plan concerns it.
+        /// Whether a step that is already planned changes this shard.
         var isTouched = false
         /// The number of full syncs that its primary is sending, or is about to send.
         var copyCount = 0
@@ -84,7 +87,7 @@ struct Layout {
         var name: String { "shard \(id.short)" }
     }
 
-    /// The state of the log after the steps.
+    /// The cluster state as it will be after the steps that were planned so far.
     var state: ClusterState
     var groups: [Group] = []
     /// Members with no slots and no replicas, also those that are down or leaving.
@@ -92,8 +95,8 @@ struct Layout {
     /// The number of zone, host and domain names. A ``Site`` refers to them by numbers below this.
     let nameCount: Int
     let downCount: Int
-    /// The number of lost spares that stay members only for their votes. They do not count towards
-    /// a mass failure.
+    /// The number of long-dead spares that are not removed because that would lower the number of
+    /// voters. They are left out when the planner checks whether too many nodes are down.
     private(set) var keptVoterCount = 0
     /// Whether slots are on their way, by an operation or by a step of the plan.
     var isMoving: Bool
@@ -106,7 +109,8 @@ struct Layout {
     /// How long a new replica may take to get in sync, in milliseconds. Ten minutes are enough for
     /// tens of gigabytes.
     private static let copyTimeLimit = 600_000.0
-    /// A shard that refuses writes for lack of a replica waits no longer than this.
+    /// How long the planner waits for a failed replica before replacing it, if the shard refuses
+    /// writes without one.
     static let urgentWait = Duration.seconds(5)
 
     /// Builds the model of the cluster as it is. Running handovers count as done at once, and
@@ -188,7 +192,8 @@ struct Layout {
             groups[index].slotCount = counts[groups[index].id] ?? 0
             groups[index].isServing = groups[index].slotCount > 0
             groups[index].isTouched = true
-            // Its members are needed until the last slot has left.
+            // Keep an emptied shard from being dissolved yet, because its members are needed until
+            // the last slot has left.
             if !groups[index].isServing { groups[index].isChanging = true }
         }
     }
@@ -200,7 +205,8 @@ private struct Census {
     private let spec: ClusterSpec
     private let time: Instant
     private var sites: SiteTable
-    /// Lost members whose address a healthy newcomer has taken over. That one replaces them.
+    /// Dead members whose address a healthy new node has taken over. That node will replace them,
+    /// so the planner does not.
     private let predecessors: Set<NodeID>
     private let maintenances: [NodeID: Maintenance.State]
 
@@ -240,8 +246,8 @@ private struct Census {
     ) -> Layout.Member {
         let maintenance = maintenances[node.id]
         let health = maintenance == .granted ? .left : view.health(of: node.id)
-        // Gossip has no report of this node itself. Since it leads, assume that it has been up for
-        // the repair wait.
+        // Gossip has no uptime for this node itself. It is the leader, so assume that it has been
+        // up for long enough to count as stable.
         let age = view.members[node.id]?.since.duration(to: time) ?? spec.repairWait
         var isLost = age >= wait && !predecessors.contains(node.id) && maintenance != .granted
         if Mutant.coveredNodeReplaced.isPlanted { isLost = age >= wait }

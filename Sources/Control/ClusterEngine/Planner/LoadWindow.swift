@@ -25,9 +25,9 @@ package struct LoadWindow: Sendable {
         }
     }
 
-    /// The number of intervals in a window, which gives 13 reports. All of them must show an
-    /// overload before a slot moves. With noise of ±20 %, 13 reports agree by chance about once a
-    /// year; 5 would do so every day.
+    /// The number of intervals into which the measuring window is divided. That gives 13 load
+    /// reports, and all of them must show an overload before a slot moves. With noise of ±20 %, 13
+    /// reports do so by chance about once a year, whereas 5 would do so every day.
     private static let intervalCount = 12
 
     package let measure: ClusterSpec.Measure
@@ -50,7 +50,7 @@ package struct LoadWindow: Sendable {
         history.last.map { $0.at.duration(to: now) >= interval } ?? true
     }
 
-    /// Adds a report. Slots may be missing in it.
+    /// Adds a report of the load per slot. It need not cover all slots.
     ///
     /// - Parameter state: The cluster state at the time when the report arrived.
     package mutating func record(_ weights: SlotWeights, in state: ClusterState, at now: Instant) {
@@ -62,8 +62,9 @@ package struct LoadWindow: Sendable {
         while history.count > 1, history[1].at.duration(to: now) >= length { history.removeFirst() }
     }
 
-    /// Gives the planner the median of each slot, and the reports. It gives nothing until a whole
-    /// window was watched, or while a slot is missing in half of its reports.
+    /// Stores the median load of each slot, and the individual reports, in `readings`. Stores
+    /// nothing until a whole window has been measured, or while some slot is missing from half of
+    /// the reports.
     package func fill(_ readings: inout PlannerReadings, at now: Instant) {
         guard let first = history.first, let last = history.last,
             first.at.duration(to: last.at) >= length, !isStale(at: now)

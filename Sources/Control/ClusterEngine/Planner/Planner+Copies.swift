@@ -1,5 +1,5 @@
-// The first goal: each shard has its copies. The planner adds a member first, and drops the one
-// that is too many when the new one is in sync.
+// The planner's first goal: each shard has as many copies of its data as the spec says. To replace
+// a replica, the planner first adds the new one, and drops the old one when the new one is in sync.
 
 import EmberCluster
 
@@ -108,7 +108,8 @@ extension Planner {
         lacksFollower(group) ? min(1, group.stayingCount) : group.stayingCount
     }
 
-    /// Whether the group needs a replica to confirm its writes, and none of them is going to.
+    /// Whether the shard needs a replica to confirm its writes, and has none that is in sync or
+    /// soon will be.
     ///
     /// A primary that has lost its keys gets no new replica. With one it would take writes, and
     /// those would be lost if the operator then promoted the replica that still has the keys.
@@ -128,8 +129,8 @@ extension Planner {
             < Layout.urgentWait
     }
 
-    /// Adds the replicas that a maintenance needs for its grant (see "Maintenances" in
-    /// ClusterEngine/DESIGN.md), and replaces those that fail after it.
+    /// Adds the extra replicas that a shard needs before a maintenance window can be granted (see
+    /// "Maintenances" in ClusterEngine/DESIGN.md), and replaces those that fail during the window.
     private mutating func reinforceForMaintenances() {
         var ahead = Set(view.state.nodesUnderMaintenance.keys)
         for maintenance in view.state.openMaintenances {
@@ -158,8 +159,9 @@ extension Planner {
         }
     }
 
-    /// Finds a surplus replica that the group can take from another shard. That shard keeps it for
-    /// a later maintenance, which may itself be waiting for this one.
+    /// Finds an extra replica of another shard that this shard can take for its maintenance window.
+    /// The other shard may be keeping it for a later window, and if that window waits for this one,
+    /// neither would ever be granted.
     ///
     /// - Parameter nodes: The shards of these nodes keep their surplus replicas.
     private func surplus(
@@ -177,7 +179,8 @@ extension Planner {
         return nil
     }
 
-    /// Gives the group one more member: a spare, or else one of a shard that waits for slots.
+    /// Gives the shard one more replica: a spare, or else a member of a new shard that has no slots
+    /// yet.
     private mutating func repair(_ index: Int, among lacking: [Int]) {
         guard layout.groups[index].primary.status == .up else { return }
         releaseFailedReplacement(in: index)
@@ -214,7 +217,8 @@ extension Planner {
         group.replicas.count { $0.defect != nil } > copyCount
     }
 
-    /// After a back-off, the newest of the failed replicas makes room for another spare.
+    /// If a shard's replacement replicas have failed too, releases the newest of them after a
+    /// back-off, so that another spare can be tried.
     private mutating func releaseFailedReplacement(in index: Int) {
         let group = layout.groups[index]
         guard hasFailedReplacement(group), bestSpare(for: group) != nil,
@@ -245,8 +249,8 @@ extension Planner {
         handOver(index, to: successor, for: .copies, because: departure(of: group.primary))
     }
 
-    /// Drops the replicas that the group does not need. A replica that is away is kept, and so are
-    /// surplus replicas until the group's maintenances are over.
+    /// Drops the replicas that the shard does not need. A replica that is only temporarily down is
+    /// kept, and so are extra replicas until the shard's maintenance windows are over.
     mutating func trim(_ index: Int) {
         while true {
             let group = layout.groups[index]

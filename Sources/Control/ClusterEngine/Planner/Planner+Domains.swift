@@ -9,9 +9,9 @@ extension Planner {
 
     // MARK: Differences
 
-    /// Records a difference for each shard whose members share a failure domain or a host although
-    /// the cluster has others. So a cluster on one machine can match its spec, even though its
-    /// shards still get blockers.
+    /// Reports each shard whose members share a failure domain or a host as differing from the
+    /// spec, but only if the cluster has other domains or hosts. So a cluster on one machine can
+    /// still count as converged.
     mutating func noteCrowding() {
         let nodes = (layout.spares + layout.groups.flatMap(\.members)).filter(\.isStaying)
         let domainCount = Set(nodes.map(\.domain)).count
@@ -53,8 +53,8 @@ extension Planner {
         for index in layout.serving where canSeparate(layout.groups[index]) {
             let group = layout.groups[index]
             if let donor = donor(for: group) {
-                // Wait if an earlier step changes this group. Otherwise a later plan could not see
-                // why the donor has an extra member.
+                // Wait if an earlier step changes this shard. Otherwise the next plan could no
+                // longer see why the other shard was given an extra replica.
                 guard !group.isTouched else { continue }
                 freeReplica(of: donor, because: crowding(of: group))
                 _ = replaceReplica(in: index)
@@ -81,13 +81,16 @@ extension Planner {
         trim(donor.index)
     }
 
-    /// Without a spare, a group on one host releases a replica, which then serves as the spare.
+    /// Plans a swap of replicas for a shard whose members are all on one host, when there is no
+    /// spare. The shard releases a replica, which joins another shard and frees one of its replicas
+    /// in return.
     ///
     /// The group lacks that copy until two full syncs are over. The other group keeps all its
     /// copies, and the loss of the host would have taken all copies of this group anyway.
     private mutating func exchangeReplica(of index: Int) -> Bool {
         let group = layout.groups[index]
-        // All shards must be complete, or one that lacks a member would take the released replica.
+        // Every shard must have all its replicas, because a shard that lacks one would take the
+        // released replica for itself.
         guard group.members.areOnOneHost, mayWaitForReplica(group),
             group.members.allSatisfy({ !hasRecentDefect($0) && !isImpaired($0) }),
             layout.groups.allSatisfy({ !$0.isServing || $0.stayingCount >= copyCount }),
@@ -116,8 +119,9 @@ extension Planner {
         return true
     }
 
-    /// Frees a replica of another group if the best spare would leave this group on a single host.
-    /// This also continues an exchange, whose group would otherwise take its released replica back.
+    /// Frees a replica of another shard if even the best spare would leave this shard on a single
+    /// host. This also continues a swap of replicas, in which this shard would otherwise take back
+    /// the replica that it has just released.
     mutating func fetchReplicaFromOtherHost(for index: Int) {
         let group = layout.groups[index]
         guard mayWaitForReplica(group), !group.isTouched, let spare = bestSpare(for: group),
@@ -126,18 +130,19 @@ extension Planner {
         freeReplica(of: donor, because: "\(group.name) needs a replica on another host")
     }
 
-    /// Whether the group can afford to wait for a better placed replica. With `sync` it cannot,
-    /// because a shard that lacks a replica refuses writes or weakens its guarantee. Nor can a
-    /// group with a failed member, whose repair takes the quickest way.
+    /// Whether the shard can afford to wait for a better placed replica. It cannot with synchronous
+    /// replication, where a missing replica stops writes or weakens their guarantee, nor if one of
+    /// its members has failed or is under maintenance.
     private func mayWaitForReplica(_ group: Layout.Group) -> Bool {
         view.state.settings.durability == .async && group.members.allSatisfy(\.isUsable)
             && !group.hasMaintenance
     }
 
-    /// Whether the cluster is stable enough for an exchange. No members or slots may be changing,
-    /// so that exchanges do not overlap. No member may have just restarted, because a rolling
-    /// restart may reach the primary next, which then needs its replica. No spare may be away,
-    /// because its return would make the exchange needless.
+    /// Whether the cluster is stable enough for two shards to swap replicas, which leaves one of
+    /// them a copy short for a while. No members or slots may be changing, so that swaps do not
+    /// overlap. No member may have just restarted, because a rolling restart may reach the primary
+    /// next, which then needs its replica. No spare may be temporarily down, because its return
+    /// would make the swap needless.
     private var isQuiet: Bool {
         layout.copyCount == 0 && !layout.isMoving && !view.state.hasOpenMaintenance
             && !layout.spares.contains { $0.status == .away }
@@ -178,8 +183,8 @@ extension Planner {
             var spare = layout.spares[position]
             spare.inSync = nil
             group.members.append(spare)
-            // Later plans choose the surplus replica anew. If they chose the new spare, it would be
-            // added and dropped for ever.
+            // Check which replica this shard would release after taking the spare. If that were the
+            // spare itself, successive plans would add and drop it for ever.
             guard !hasRecentDefect(spare), let freed = surplus(of: group), freed.id != spare.id,
                 helps(freed), layout.groups[index].keepsSpread(replacing: freed, by: spare.site),
                 (spare.node.promotion == .mustNot) == (freed.node.promotion == .mustNot)
@@ -198,7 +203,8 @@ extension Planner {
             && !group.hasMaintenance
     }
 
-    /// Whether the group has fewer failure domains than it has members, or should have.
+    /// Whether some members of the shard share a failure domain. Members beyond the spec's number
+    /// of copies need no domain of their own.
     ///
     /// - Parameter limit: The most failure domains that are expected of the group.
     private func isCrowded(_ group: Layout.Group, within limit: Int = .max) -> Bool {
@@ -240,7 +246,8 @@ extension [Layout.Member] {
 }
 
 extension Layout.Group {
-    /// Whether the group would lose neither a failure domain nor its second host.
+    /// Whether the shard keeps its number of failure domains, and at least two hosts, if `replica`
+    /// is replaced by a node at `site`.
     fileprivate func keepsSpread(replacing replica: Layout.Member, by site: Site) -> Bool {
         let others = members.lazy.filter { $0.id != replica.id }
         let keepsDomains =

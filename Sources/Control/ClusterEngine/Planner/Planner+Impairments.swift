@@ -6,7 +6,8 @@
 import GossipProtocol
 
 extension Planner {
-    /// The time over which ``reliefLimit`` counts.
+    /// The period within which at most ``reliefLimit`` shards may fail over from impaired
+    /// primaries.
     private static let reliefWindow = Duration.seconds(300)
 
     /// The most impaired primaries that may lose their shards within ``reliefWindow``. A third of
@@ -75,7 +76,8 @@ extension Planner {
         group.replicas.contains { view.state.holdsLostKeys($0.id) }
     }
 
-    /// The nodes that had the same impairment in the same role, before this member got that role.
+    /// Returns the failure records of the nodes that had this member's role in the shard before it,
+    /// and had the same impairment.
     ///
     /// Suppose that the clients write more than any of the disks can take. Each new primary then
     /// has a slow disk, and each former one recovers. Further handovers or copies would only add to
@@ -152,7 +154,7 @@ extension Planner {
 
     private mutating func relieve(_ index: Int, of impairment: Impairment) {
         let group = layout.groups[index]
-        // The operator has chosen this primary although it was impaired.
+        // Leave the primary alone if an operator has chosen it when it was already impaired.
         guard restraints.heldShards[group.id] ?? .min < impairment.noticedAt else { return }
         let reason = "node \(group.primary.id.short) \(impairment.cause.predicate)"
         differ(.primaries, group.subject, reason)
@@ -181,8 +183,9 @@ extension Planner {
         handOver(index, to: successor, for: .primaries, because: reason)
     }
 
-    /// Whether the shard would take writes without its primary, or takes none now. A node whose
-    /// fsync hangs cannot store the entry that makes it a replica, so a handover costs its copy.
+    /// Whether a handover from a primary whose fsync hangs would not stop writes. That node cannot
+    /// store the log entry that makes it a replica, so the shard loses a copy, and may be left
+    /// without a replica to confirm writes.
     private func canSparePrimary(of group: Layout.Group) -> Bool {
         let followerCount = group.replicas.count {
             $0.inSync != nil && view.state.impairments[$0.id]?.cause != .fsyncOverdue
@@ -243,7 +246,8 @@ extension Planner {
 }
 
 extension ClusterView {
-    /// The entry that brings the ``FailureRecord``s up to date; nil if they are.
+    /// Returns the command that records in the log which nodes are failing now; nil if the
+    /// ``FailureRecord``s are up to date.
     ///
     /// - Parameter now: The current time on the clock of the node that made this view.
     package func failureUpdate(at now: Instant) -> ClusterCommand? {

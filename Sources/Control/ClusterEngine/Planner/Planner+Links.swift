@@ -18,14 +18,15 @@ extension Planner {
         fits(member, group) && !view.state.isCut(member.id, from: group.primary.id)
     }
 
-    /// The link that is the only reason why one of these spares cannot join the group.
+    /// Returns a broken network link to the shard's primary that keeps an otherwise suitable spare
+    /// from joining the shard; nil if there is none.
     func cutLink(againstAdding spares: [Layout.Member], to group: Layout.Group) -> CutLink? {
         guard !view.state.cutLinks.isEmpty else { return nil }
         let suitable = spares.filter { $0.isUsable && fits($0, group) }
         return view.state.cutLink(from: group.primary.id, toAnyOf: suitable.map(\.id))
     }
 
-    /// Says why none of these replicas takes the group over.
+    /// Adds a blocker that explains why none of these replicas can become the shard's primary.
     ///
     /// - Parameter message: The explanation if no cut link is the cause.
     mutating func explainNoSuccessor(
@@ -45,7 +46,8 @@ extension Planner {
 }
 
 extension ClusterView {
-    /// A cut link from the node to the leader, or to another member of its shard.
+    /// Returns a broken network link that keeps the node from becoming a primary: to the leader, or
+    /// to another member of its shard. Nil if there is none.
     func cutLink(againstPromoting node: NodeID) -> CutLink? {
         guard !state.cutLinks.isEmpty else { return nil }
         if let leader, state.isCut(node, from: leader.id) { return CutLink(node, leader.id) }

@@ -33,7 +33,8 @@ extension Planner {
             hot.removeAll { !loads.hasHotSlot($0, beyond: threshold) }
         }
         for index in Set(overloaded + hot).sorted() {
-            // Only the application can do anything about a hot slot.
+            // A hot slot alone is reported as advice, because moving slots cannot fix it. Only the
+            // application can.
             differ(
                 .load, shards[index].subject, typical.clause(on: index, shards, spec.measure),
                 isAdvice: !overloaded.contains(index))
@@ -97,7 +98,8 @@ extension Planner {
         move(migration, for: .load, because: loads.clause(on: worst, shards, spec.measure))
     }
 
-    /// The slots that have moved for the load a short while ago.
+    /// The slots that were recently moved to balance the load. They are not moved again until the
+    /// cooldown is over.
     private var coolingSlots: SlotSet {
         moves(endedWithin: spec.cooldown).filter { $0.origin == .load }
             .reduce(SlotSet()) { $0.union($1.slots) }
@@ -211,8 +213,9 @@ private struct ShardLoads {
         sums.allSatisfy { $0 < measure.idleLimit }
     }
 
-    /// Whether the shard's load exceeds, by more than the threshold, the lowest load that moves
-    /// could achieve. That is the largest of the mean, its heaviest slot, and its slots on hold.
+    /// Whether the shard's load exceeds, by more than the threshold, the lowest load that moving
+    /// slots could achieve. That is the largest of the mean load, the load of its heaviest slot,
+    /// and the load of the slots that an operator has moved there and that must stay.
     func isOverloaded(_ index: Int, beyond threshold: Double) -> Bool {
         sums[index] > max(mean, heaviest[index]?.weight ?? 0, held[index]) * (1 + threshold)
     }

@@ -6,7 +6,8 @@ import EmberCluster
 
 extension Planner {
     mutating func spreadPrimaries() {
-        // A node that is away would change the best spread when it comes back.
+        // Do nothing while a node is temporarily down or under maintenance, because the best spread
+        // of primaries would change again when it returns.
         guard layout.awayCount == 0, !view.state.hasOpenMaintenance else { return }
         let running = view.state.jobs.filter { job in
             if job.status == .running, case .step(.primaries, _)? = job.purpose {
@@ -20,8 +21,9 @@ extension Planner {
         }
         preferZones()
         guard !restraints.isOperatorFailingOver else { return }
-        // Wait while a replica is on probation. Afterwards one handover may restore the spread,
-        // whereas now it would take a chain of handovers in shards that have had no fault.
+        // Wait while a replica cannot be promoted because it has failed recently. Afterwards one
+        // handover may restore the spread, whereas now it would take a chain of handovers in shards
+        // that have had no fault.
         let replicas = layout.serving.flatMap { layout.groups[$0].replicas }
         guard !replicas.contains(where: { $0.isOnProbation && $0.status != .lost }) else { return }
         var isDeferred = false
@@ -100,16 +102,17 @@ extension Planner {
             && restraint != .blocked && view.state.impairments[group.primary.id] == nil
     }
 
-    /// Whether an earlier step for the group cannot be taken. Other shards must not wait for it.
+    /// Whether a planned step for the shard is blocked as risky, or its new replica is overdue.
+    /// Other shards must not wait for such a shard.
     private func isStuck(_ group: Layout.Group) -> Bool {
         guard group.isTouched else { return false }
         return group.members.contains { layout.overdueCopies.contains($0.id) }
             || plan.blockers.contains { $0.code == .risky && $0.subject == group.subject }
     }
 
-    /// Whether a handover to the replica is free of risk, which a better spread would not be worth.
-    /// The replica must not have failed lately, must be able to take writes, and its clock must
-    /// agree with that of the primary.
+    /// Whether a handover to the replica is free of risk. The replica must not have failed lately,
+    /// must be able to take writes, and neither node may have a wrong clock. Spreading the
+    /// primaries is not important enough to take a risk.
     private func isSound(_ replica: Layout.Member, _ group: Layout.Group) -> Bool {
         let state = view.state
         return !replica.isOnProbation && state.impairments[replica.id] == nil
@@ -117,7 +120,8 @@ extension Planner {
             && [replica.id, group.primary.id].allSatisfy { state.clockSkews[$0] == nil }
     }
 
-    /// The replicas that could lead, without taking the primary out of a preferred zone.
+    /// The replicas that could become the primary. If the present primary is in a preferred zone,
+    /// they must be in one too.
     private func successors(in group: Layout.Group) -> [Layout.Member] {
         group.replicas.filter { replica in
             mayLead(replica, group) && replica.node.promotion != .preferNot

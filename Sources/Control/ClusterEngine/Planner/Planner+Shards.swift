@@ -91,8 +91,8 @@ extension Planner {
         return kept
     }
 
-    /// The number of nodes available for new shards. One spare is reserved for each member that is
-    /// away and may not come back.
+    /// The number of nodes available for new shards. One spare is held back for each shard member
+    /// that is temporarily down, in case it does not return.
     private var freeCount: Int {
         let idle = layout.idle.flatMap { layout.groups[$0].members }
         return max(0, (layout.spares + idle).count(where: \.isUsable) - layout.awayCount)
@@ -143,7 +143,8 @@ extension Planner {
         addBlocker(.needsNodes, .shards, wholeCluster, "the cluster needs \(more(max(1, lack)))")
     }
 
-    /// Makes a group of the best spare.
+    /// Starts a new shard in the model, with the best spare as its primary. Returns its index; nil
+    /// if no spare is suitable.
     private mutating func beginGroup() -> Int? {
         guard let best = bestSpare(for: nil),
             let shard = layout.state.nodes[layout.spares[best].id]?.shard

@@ -37,7 +37,8 @@ extension Planner {
             .filter { !($0.isKeyLoss && isExcused) }
     }
 
-    /// Judges a step like the request of an operator who overrides only what the spec accepts.
+    /// Decides whether a step's risks are acceptable. They are judged as for an operator's request
+    /// without overrides, except that the spec may accept a loss of keys.
     ///
     /// - Returns: Whether the step may be taken. Otherwise the plan has a blocker.
     private mutating func accept(_ risks: [Risk], _ goal: Goal) -> Bool {
@@ -115,7 +116,8 @@ extension Planner {
         layout.spares.removeAll { $0.status == .lost }
     }
 
-    /// A lost node leaves the cluster, unless that would lower the number of voters.
+    /// Whether the node should be removed from the cluster: it has been down for too long, and
+    /// removing it would not lower the number of voters.
     func isRemovable(_ member: Layout.Member) -> Bool {
         if Mutant.voterRemoved.isPlanted { return member.status == .lost }
         return member.status == .lost && !layout.state.isNeededAsVoter(member.id)
@@ -192,8 +194,9 @@ extension Planner {
             let message = "slots cannot be moved while shard \(stuck.short) has no primary"
             return addBlocker(.noPrimary, goal, "shard:\(stuck)", message)
         }
-        // A promotion of the replica would not bring back slots that have left, and would lose the
-        // keys of slots that have arrived.
+        // Do not move slots while a replica has keys that its primary has lost. If an operator
+        // later promotes that replica to recover the keys, it would not get back the slots that
+        // have left, and would lack the keys of slots that have arrived.
         if let stuck = involved.first(where: { groups[$0].map(hasLostKeys) == true }) {
             let message = """
                 slots cannot be moved while a replica of shard \(stuck.short) has keys that its \
@@ -245,7 +248,8 @@ extension Planner {
     private func isSafe(from source: Layout.Group?, to target: Layout.Group?) -> Bool {
         guard let source, let target else { return false }
         if Mutant.slotsGoToThinShard.isPlanted { return !target.isChanging }
-        // The model may have dropped copies of the source that are still there.
+        // Count the source's copies in the real state, because the model already omits those that
+        // earlier steps will drop.
         let sourceCount = view.state.shards[source.id]?.inSync.count ?? 0
         return !source.isChanging && !target.isChanging && !target.hasMaintenance
             && source.primary.aliveFor != nil && target.primary.aliveFor != nil
@@ -278,7 +282,8 @@ extension Planner {
         readings.memory.isEmpty || readings.memory[member.id] != nil
     }
 
-    /// Whether the keys of the group fit into the node's memory and, unless it has them, its disk.
+    /// Whether the shard's keys fit into the node's memory and, unless it is a member of the shard
+    /// already, onto its disk.
     func fits(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
         guard group.isServing, let own = readings.memory[member.id],
             let primary = readings.memory[group.primary.id]

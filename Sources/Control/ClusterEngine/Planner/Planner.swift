@@ -1,5 +1,5 @@
-// The one function from a spec and a cluster to the steps between them (see "Planner and impact" in
-// ClusterEngine/DESIGN.md). It is pure.
+// A pure function that computes the steps that bring a cluster to its spec (see
+// "Planner and impact" in ClusterEngine/DESIGN.md).
 //
 // The planner takes each step in a model of the cluster, so later steps follow from earlier ones. A
 // step is *ready* if it is safe in the cluster as it is, and no earlier step or running operation
@@ -29,15 +29,16 @@ struct Planner {
     let view: ClusterView
     let readings: PlannerReadings
     let restraints: Restraints
-    /// The cluster after the steps so far.
+    /// A model of the cluster as it will be after the steps that were planned so far.
     var layout: Layout
     var plan = ClusterPlan()
 
-    /// The most passes over the first three goals. Several are needed because emptied shards yield
-    /// spares, which repair other shards, and that may allow further shards to be emptied.
+    /// How often the planner repeats its pass over the number of copies, the failure domains and
+    /// the number of shards. Several passes are needed because emptied shards yield spares, which
+    /// repair other shards, and that may allow further shards to be emptied.
     private static let passLimit = 3
-    /// A slot that has been open for longer than this counts as abandoned by the tool that opened
-    /// it.
+    /// A slot that a tool such as redis-cli has left in the migrating state for longer than this
+    /// counts as abandoned.
     private static let openSlotTimeLimit = Duration.seconds(600)
 
     init(_ spec: ClusterSpec, _ view: ClusterView, _ readings: PlannerReadings, at now: Instant) {
@@ -75,7 +76,8 @@ struct Planner {
         for _ in 0..<Self.passLimit {
             let before = (steps: plan.steps.count, serving: layout.serving.count)
             // Drop the blockers of the earlier pass, because they may no longer apply. Keep those
-            // of a delayed handover or exchange, which is planned only once.
+            // of a delayed handover or replica swap, because the next pass would not add them
+            // again.
             plan.blockers.removeAll {
                 if $0.goal == .failureDomains { return $0.code != .waiting }
                 return $0.goal != .copies || ![.paused, .stepFailed, .risky].contains($0.code)
@@ -87,8 +89,8 @@ struct Planner {
         }
         noteWaits(in: present)
         notePersistentFaults(in: present)
-        // If these steps are only advice, plan the lower goals for the cluster as it is, so that
-        // they do not wait for steps that may never be taken.
+        // If the autopilot only recommends the steps above, plan the primaries and the load for the
+        // cluster as it is, so that they do not wait for steps that may never be taken.
         if !view.state.isAutomatic(.copies, by: spec) { layout = present }
     }
 
@@ -204,13 +206,14 @@ struct Planner {
 }
 
 extension ClusterState {
-    /// The running jobs by which operators apply the plan of the present spec.
+    /// The running operations that operators have started to apply the plan for the present spec.
     package var planJobs: [Job] {
         let kind = Job.Kind.plan(PlanRequest(specRevision: automation.specRevision))
         return jobs.filter { $0.status == .running && $0.kind == kind }
     }
 
-    /// Whether the autopilot takes the steps of the goal: by its mode, or for an operator.
+    /// Whether the autopilot carries out the steps for the goal: either its mode is `auto`, or its
+    /// mode is `advise` and an operator is applying the plan.
     package func isAutomatic(_ goal: ClusterSpec.Goal, by spec: ClusterSpec) -> Bool {
         spec.mode(of: goal) == .auto || spec.mode(of: goal) == .advise && !planJobs.isEmpty
     }

@@ -1,7 +1,7 @@
 @_spi(Mutants) import EmberCluster
 
-/// The holds and delays that follow from the planner's memory. They cover moves by operators, and
-/// steps that were cancelled or have failed.
+/// What the planner must leave alone for now. It does not undo an operator's recent failover or
+/// migration, and it waits before it retries a step that was cancelled or has failed.
 struct Restraints {
     /// Why a step is not tried again yet.
     struct Delay {
@@ -13,7 +13,7 @@ struct Restraints {
     private(set) var heldShards: [ShardID: Int64] = [:]
     /// Slots that an operator has moved.
     private(set) var heldSlots = SlotSet()
-    /// The operators' jobs that have caused ``heldShards`` and ``heldSlots``.
+    /// The operators' failovers and migrations that ``heldShards`` and ``heldSlots`` result from.
     private(set) var holds: [OperatorHold] = []
     /// Whether an operator is choosing a primary, or has just done so.
     private(set) var isOperatorFailingOver = false
@@ -64,7 +64,8 @@ struct Restraints {
         return Delay(code: .stepFailed, message: message)
     }
 
-    /// The repair wait after one failure, and twice as long after each further one.
+    /// The exponential backoff after `count` failures. It starts at the spec's repair wait, and
+    /// doubles up to a limit.
     func backoff(afterFailures count: Int) -> Duration {
         guard count > 0 else { return .zero }
         let doublings = min(count, PlannerMemory.Setback.countLimit) - 1
@@ -88,7 +89,8 @@ struct Restraints {
 extension ClusterView {
     /// The time on this node's wall clock and, if that is wrong, on the clocks of the others.
     ///
-    /// Either clock may have dated a hold or a probation, so these end only when both say so.
+    /// Periods such as a node's probation after a failure may have been timestamped by either
+    /// clock, so they end only when both clocks say so.
     package var wallTimes: [Int64] {
         guard let skew = state.clockSkews[selfID] else { return [wallMilliseconds] }
         return [wallMilliseconds, wallMilliseconds &- skew.milliseconds]

@@ -18,19 +18,20 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// A survivor that has heard of a leader within this time holds a recovery back.
+    /// A quorum recovery waits until no running node has heard of a leader for this long.
     package static let leaderSilence = Duration.seconds(5)
-    /// The leader contacts at most this many members at a time that are not in its timeline yet.
+    /// After a quorum recovery, the leader contacts at most this many members at a time that have
+    /// not learned of it yet.
     private static let callLimit = 32
-    /// The range of the random offset at which a forced log begins. A log index names a history of
-    /// a shard, so without the offset, two sides of a partition that were both recovered would give
-    /// the same name to different data.
+    /// A recovered log continues after a random gap of up to this many indices. Log indices also
+    /// serve as ids of replication histories, so without the gap, two sides of a partition that
+    /// were both recovered would give the same id to different data.
     private static let indexSpread: UInt64 = 100_000_000
 
     /// Whether this node must neither take part in Raft nor serve.
     var isFenced: Bool { local.survivor.isFenced(in: state.timeline) }
 
-    /// Why this node is fenced, as a clause; nil if it is not.
+    /// Explains why a quorum recovery keeps this node from voting and serving; nil if none does.
     var recoveryBlocker: String? {
         guard isFenced else { return nil }
         if local.survivor.successor != nil {
@@ -45,8 +46,8 @@ extension ClusterEngine {
     // MARK: Survivors
 
     mutating func take(_ step: RecoveryStep, for caller: CallID, at now: Instant) {
-        // Refuse while a snapshot that was just received or forced is not applied yet. This keeps a
-        // node that has forced one attempt from promising another in its former timeline.
+        // Refuse while a new snapshot is not applied yet. Otherwise a node that has just completed
+        // one recovery attempt could promise another on the basis of its old state.
         guard !isSilent, !local.isAdopting, raft.snapshotPoint.index <= applied else {
             let error = ClusterError.notReady("the node is catching up with the cluster")
             return outbox.answer(caller, .failure(error))
@@ -82,7 +83,8 @@ extension ClusterEngine {
         fence(at: now)
     }
 
-    /// The identity file is durable.
+    /// Notes that the identity file is on disk, including any promise to take part in a quorum
+    /// recovery.
     package mutating func recorded(_ stored: StoredIdentity) {
         local.survivor.recorded(stored.promise)
     }
@@ -94,7 +96,8 @@ extension ClusterEngine {
         guard local.survivor.mayForce(attempt, in: state.timeline),
             case .createJob(let job) = command.action, case .quorumRecovery(let request) = job.kind
         else { return }
-        // Another node may have forced an attempt with a lower number, and died.
+        // Skip a range of indices for each attempt so far, because another node may have carried
+        // out an earlier attempt, used its indices, and died.
         let end = raft.lastIndex.advanced(by: Int(attempt.id % Self.indexSpread))
         let point = SnapshotPoint.forcing(
             local.raftID, after: end, in: raft.term,
@@ -113,7 +116,8 @@ extension ClusterEngine {
         clock.wake(at: now)
     }
 
-    /// A snapshot of another timeline is durable, and has replaced the state.
+    /// Resumes work after the snapshot from a quorum recovery has been stored and has replaced the
+    /// state.
     ///
     /// - Parameter wasMember: Whether the former state had this node with its present Raft id.
     mutating func timelineChanged(wasMember: Bool, at now: Instant) {
@@ -126,19 +130,22 @@ extension ClusterEngine {
         guide = LeaderGuide()
         outbox.log(.timelineChanged(number: state.timeline.number))
         if !local.awaitsReadmission, !isFenced { raft.endAbstention(at: now) }
-        // Leave if the new timeline does not list this node: its admission was in the lost entries.
+        // Leave the cluster if the recovered state does not list this node, because its admission
+        // was among the lost log entries.
         if wasMember, state.nodes[local.id] == nil, !isRejoining { leaveForGood() }
     }
 
     // MARK: Other timelines
 
-    /// Handles a message whose sender is in another timeline.
+    /// Handles a message from a node in another timeline, which means that one of the two nodes has
+    /// been through a quorum recovery that the other has missed.
     ///
     /// - Returns: Whether the message is also dispatched like any other.
     mutating func admitOtherTimeline(
         _ message: BusMessage, from peer: PeerIdentity, at now: Instant
     ) -> Bool {
-        // A process must know that it is the only one of its node before it can follow anybody.
+        // Let the check for duplicate processes go ahead. A process must know that no other has its
+        // node id before it follows a recovered cluster.
         if isSilent || peer.node == local.id || message.seeksClone { return true }
         if peer.timeline.descends(from: state.timeline) {
             if Mutant.returnedNodeServesOn.isPlanted, leaseDeadline > now { return false }
@@ -158,7 +165,8 @@ extension ClusterEngine {
         return false
     }
 
-    /// Fences this node and fetches a snapshot from a peer whose timeline has replaced this node's.
+    /// Stops voting and serving, and fetches a snapshot from a peer that has been through a quorum
+    /// recovery which this node has missed.
     private mutating func follow(_ peer: PeerIdentity, _ message: BusMessage, at now: Instant) {
         if local.survivor.hear(of: peer.timeline, at: now) { fence(at: now) }
         // The snapshot may make a primary a replica. As in a failover, its lease must be over by
@@ -174,9 +182,9 @@ extension ClusterEngine {
 
     // MARK: The leader
 
-    /// Contacts members that are not in the new timeline yet. A lost node that was only cut off may
-    /// still serve, so it must learn of the recovery as soon as it can be reached, and gossip tries
-    /// dead members too rarely for that.
+    /// Contacts the members that have not learned of the last quorum recovery. A node that was
+    /// declared lost but was only cut off may still serve, so it must learn of the recovery as soon
+    /// as it can be reached. Gossip tries dead members too rarely for that.
     mutating func callAbsentMembers(at now: Instant) {
         guard raft.isLeader, state.timeline != .original, local.survivor.takeCall(at: now) else {
             return

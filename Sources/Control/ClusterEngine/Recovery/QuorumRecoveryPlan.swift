@@ -7,8 +7,8 @@ import RaftConsensus
 package enum QuorumRecoveryPlan: Equatable, Sendable {
     /// The survivor with the newest log becomes the only voter.
     case recover(by: NodeID)
-    /// That survivor will recover the quorum, but only when no survivor has recently heard from a
-    /// leader or from a node of a later timeline.
+    /// This node will recover the quorum, but must wait until no running node has recently heard
+    /// from a leader, or from a node that has been through a later recovery.
     case waitForLeaderSilence(then: NodeID)
     /// An earlier request for the same nodes has recovered the quorum.
     case done(Job)
@@ -33,15 +33,17 @@ package enum QuorumRecoveryPlan: Equatable, Sendable {
             self = .refuse([Blocker(code: .noCandidate, subject: cluster, message: message)])
             return
         }
-        // Lost nodes that have just returned are fenced, like those of an interrupted recovery. If
-        // they recovered too, their outdated log would replace that of the running cluster.
+        // Wait if a node has heard from a cluster that has already recovered. The reports then come
+        // from lost nodes that have just returned, and if they recovered too, their outdated log
+        // would replace that of the running cluster.
         guard !reports.values.contains(where: \.hearsSuccessor) else {
             self = .waitForLeaderSilence(then: chosen)
             return
         }
         let hasQuorum = newest.configuration.hasQuorum(of: reports.values.compactMap(\.member))
-        // Only a recovery releases the nodes that have promised one. So an interrupted recovery
-        // must be able to finish, even if the lost voters have returned meanwhile.
+        // Let an interrupted recovery finish even if the lost voters have returned meanwhile. The
+        // nodes that have promised to take part in it neither vote nor serve until a recovery
+        // completes.
         var isInterrupted = reports.values.contains { $0.promise != nil }
         if Mutant.livingQuorumOverruled.isPlanted { isInterrupted = true }
         if hasQuorum, !isInterrupted {

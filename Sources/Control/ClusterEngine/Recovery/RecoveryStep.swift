@@ -31,7 +31,8 @@ package struct SurvivorReport: Hashable, Sendable {
     package var boot = Boot.none
     /// Whether it leads, or has heard of a leader in the last seconds.
     package var hearsLeader = false
-    /// Whether it has heard from a node of a later timeline in the last seconds.
+    /// Whether it has heard, in the last seconds, from a node that has been through a quorum
+    /// recovery which it has missed.
     package var hearsSuccessor = false
     /// The recovery attempt that it has promised; nil if there is none.
     package var promise: Timeline?

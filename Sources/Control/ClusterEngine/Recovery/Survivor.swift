@@ -1,7 +1,8 @@
 import EmberCluster
 
-/// What one node has promised in the recovery of a lost quorum, and what it knows of later
-/// timelines. `ClusterEngine+Recovery` describes the protocol.
+/// One node's state in the recovery of a lost quorum. Each recovery starts a new *timeline*, which
+/// is a branch of the Raft log. The node tracks which attempt it has promised to take part in, and
+/// which later timeline it has heard of. `ClusterEngine+Recovery` describes the protocol.
 ///
 ///     member ──promise──▶ promised ──forced snapshot is durable──▶ member
 ///        │                 │    ▲                                   ▲  (of the new timeline)
@@ -12,14 +13,17 @@ import EmberCluster
 /// A following node must be able to promise, because all nodes with that snapshot may be lost
 /// before it has fetched one.
 struct Survivor: Sendable {
-    /// The last attempt that this node has promised. It binds until the node's timeline changes.
+    /// The last recovery attempt that this node has promised to take part in. The node neither
+    /// votes nor serves until some recovery has completed.
     private(set) var promise: Timeline?
     /// The promise that has been written to the identity file.
     private var durablePromise: Timeline?
-    /// A later timeline that this node has heard of. Its snapshot is to replace this node's log.
+    /// A completed quorum recovery that this node has heard of but not followed yet. A snapshot
+    /// from that recovery will replace this node's log.
     private(set) var successor: Timeline?
     private var successorHeardAt = Instant.zero
-    /// The members that have sent a message in this node's timeline. Only tracked after a recovery.
+    /// The members that are known to have followed the last quorum recovery. Only tracked after a
+    /// recovery.
     private(set) var followers: Set<NodeID> = []
     private var lastCall = Instant.zero
 
@@ -31,12 +35,14 @@ struct Survivor: Sendable {
         durablePromise = promise
     }
 
-    /// The attempt that binds a node of this timeline; nil if none does.
+    /// The promised recovery attempt, if it starts from `timeline` and so is still pending;
+    /// otherwise nil.
     private func attempt(in timeline: Timeline) -> Timeline? {
         promise.flatMap { $0.isChild(of: timeline) ? $0 : nil }
     }
 
-    /// The attempt or timeline from which the next attempt must descend; nil if there is none.
+    /// The latest recovery that this node has promised or heard of, and has not completed; nil if
+    /// there is none. The node accepts only new attempts that build on it.
     func bond(in timeline: Timeline) -> Timeline? {
         guard let attempt = attempt(in: timeline) else { return successor }
         return successor?.descends(from: attempt) == true ? successor : attempt
@@ -47,8 +53,9 @@ struct Survivor: Sendable {
 
     var isPromiseDurable: Bool { promise == durablePromise }
 
-    /// An attempt replaces a promise only if it names that promise as an ancestor. So of two
-    /// attempts that have not seen each other, at most one gets the promises of all survivors.
+    /// Promises to take part in the recovery attempt `next`, but only if it builds on any attempt
+    /// that was promised before. So of two attempts that do not know of each other, at most one
+    /// gets the promises of all survivors.
     ///
     /// - Returns: Whether the promise is new, and must be written.
     mutating func promise(_ next: Timeline, in timeline: Timeline) -> Bool {
@@ -60,14 +67,15 @@ struct Survivor: Sendable {
 
     mutating func recorded(_ promise: Timeline?) { durablePromise = promise }
 
-    /// Whether this node may carry the attempt out.
+    /// Whether this node may make itself the only voter in the recovery attempt `next`. Its promise
+    /// for that attempt must be on disk, and it must know of no later one.
     func mayForce(_ next: Timeline, in timeline: Timeline) -> Bool {
         isPromiseDurable && promise == next && bond(in: timeline) == next
     }
 
-    /// Records that a peer is in a later timeline.
+    /// Records that a peer has been through a quorum recovery that this node has missed.
     ///
-    /// - Returns: Whether this is the first later timeline that the node hears of.
+    /// - Returns: Whether this node knew of no such recovery before.
     mutating func hear(of later: Timeline, at now: Instant) -> Bool {
         successorHeardAt = now
         let known = successor

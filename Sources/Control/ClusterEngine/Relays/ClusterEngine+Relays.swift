@@ -9,8 +9,8 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// How many relays each round of a search tries. It is lower in a large cluster, because all
-    /// nodes search at once when the leader stalls.
+    /// How many members are tried at once in the search for a relay around a broken link. It is
+    /// lower in a large cluster, because all nodes search at the same time when the leader stalls.
     private var relaysPerSearch: Int { state.nodes.count <= 32 ? 5 : 2 }
 
     /// The members that can be relays or be reached through one. After a restart they come from the
@@ -34,7 +34,8 @@ extension ClusterEngine {
                 outbox.send(ping, to: node.address, through: relay)
                 if probe.isNewRoute { relayBegan(to: node.id, through: relay, at: now) }
             }
-            // After a mass failure, searches for all the dead would flood the Raft group.
+            // Do not search for a relay to a member that gossip reports as dead, unless it is the
+            // leader. After a mass failure, such searches would flood the voters with pings.
             let mayBeAlive =
                 gossip.health(of: node.id)?.isPresent != false || RaftID(node.raftID) == leader
             guard let search = probe.search, mayBeAlive else { continue }
@@ -88,7 +89,8 @@ extension ClusterEngine {
         RaftID(node.raftID) == leader || node.shard == state.nodes[local.id]?.shard
     }
 
-    /// The value of ``HealthReport/cutPeers``. These links stay under observation until they heal.
+    /// Returns the members that have been reachable only through a relay for some time, for
+    /// ``HealthReport/cutPeers``. Their direct links keep being probed until they work again.
     mutating func watchCutPeers(at now: Instant) -> [NodeID] {
         guard outbox.routes.hasRelays else { return [] }
         let relayed = state.nodes.filter { outbox.routes.relay(to: $0.address) != nil }
@@ -103,7 +105,8 @@ extension ClusterEngine {
 
     // MARK: Receiving
 
-    /// A member asks this node to pass a message on. It takes one hop at most, so it cannot loop.
+    /// Forwards a member's message to a third member that it cannot reach directly. The message is
+    /// forwarded only once, so it cannot loop.
     mutating func relay(
         _ message: BusMessage, from peer: PeerIdentity, to address: NodeAddress, at now: Instant
     ) {
@@ -115,7 +118,7 @@ extension ClusterEngine {
         outbox.send(.relayed(message, from: peer), to: address, through: nil)
     }
 
-    /// A member has passed on the message of another one.
+    /// Handles a message from `origin` that the member `relay` has forwarded.
     mutating func relayed(
         _ message: BusMessage, from origin: PeerIdentity, by relay: PeerIdentity, at now: Instant
     ) {

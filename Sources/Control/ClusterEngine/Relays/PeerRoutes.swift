@@ -21,12 +21,13 @@ struct PeerRoutes: Sendable {
         /// The number of earlier rounds in the search for another relay; nil if no search is due
         /// now.
         let search: Int?
-        /// Whether ``relay`` is used from now on. Requests before it were probably lost.
+        /// Whether ``relay`` has just been found. Requests that were sent before were probably
+        /// lost.
         let isNewRoute: Bool
     }
 
     private struct Route: Sendable {
-        /// Gives the routes an order that does not depend on hashing.
+        /// A serial number, which gives the routes a deterministic order.
         let number: UInt64
         var usedAt: Instant
         var nextProbe: Instant
@@ -34,7 +35,8 @@ struct PeerRoutes: Sendable {
         var probeCount = 0
         var relay: NodeAddress?
         var relayedSince: Instant?
-        /// A ping has returned through this member. The direct answer may be just behind it.
+        /// A member through which a ping has been answered. It becomes the relay unless the direct
+        /// answer follows shortly.
         var candidate: NodeAddress?
 
         /// The sequence number of this route's pings. It counts down from the maximum, so that it
@@ -45,13 +47,14 @@ struct PeerRoutes: Sendable {
     /// The number of probes that are sent in quick succession. After that, a silent relay is given
     /// up.
     private static let quickProbeCount = 8
-    /// How long an answer may take. This and the next two times are in Raft heartbeats, which scale
-    /// with the lease. It is two because a grant may itself wait for one heartbeat.
+    /// How long an answer may take before the link is probed. This and the next two times are
+    /// counted in Raft heartbeats, so they scale with the lease. The value is two because the
+    /// leader may hold a lease grant back for one heartbeat.
     private static let answerHeartbeats = 2
     private static let slowProbeHeartbeats = 10
     private static let idleHeartbeats = 30
-    /// A gap of this length between two turns means that the process was frozen, because a running
-    /// engine takes several turns in this time.
+    /// If the engine has not run for this long, the process was frozen, because its timers normally
+    /// wake it several times in this period.
     private static let stallTime = Duration.seconds(1)
 
     private var routes: [NodeAddress: Route] = [:]
@@ -88,7 +91,8 @@ struct PeerRoutes: Sendable {
 
     // MARK: Inputs
 
-    /// A request has left. It is timed from the next ``endTurn(heartbeat:at:)``.
+    /// Records that a request was sent to the address. Its timeout starts at the next
+    /// ``endTurn(heartbeat:at:)``.
     mutating func expectAnswer(from address: NodeAddress) { newRequests.append(address) }
 
     mutating func endTurn(heartbeat: Duration, at now: Instant) {
@@ -164,7 +168,8 @@ struct PeerRoutes: Sendable {
         return isNew
     }
 
-    /// The member has ended, or the stream to it broke. Routes through it need another relay.
+    /// Searches for another relay for all routes through this member, because its process has ended
+    /// or the connection to it has broken.
     mutating func lost(relay: NodeAddress, at now: Instant) {
         for (address, var route) in routes where route.relay == relay && route.probeCount < 2 {
             route.probeCount = 1

@@ -1,8 +1,8 @@
 import EmberCluster
 import WireCodec
 
-/// Finds the requests that a later one has overtaken on another route (see "A second route" in
-/// ClusterEngine/DESIGN.md).
+/// Detects requests that arrive out of order because a newer one took a faster route, directly or
+/// through a relay (see "A second route" in ClusterEngine/DESIGN.md).
 ///
 /// A late quiesce would pause a shard whose failover was given up, a late resume would end the
 /// pause of the next attempt, and a late lease request would report an old offset. A process

@@ -2,9 +2,9 @@ package import EmberCluster
 package import GossipProtocol
 package import RaftConsensus
 
-/// The knowledge of one node at one moment: the applied state and its observations. Immutable; the
-/// engine publishes a new one whenever something in it changes, and every read is answered from one
-/// view.
+/// An immutable snapshot of what one node knows about the cluster: the applied Raft state, and its
+/// own observations of the other nodes. The engine publishes a new one on every change, and each
+/// read request is answered from a single snapshot.
 package struct ClusterView: Sendable {
     package let selfID: NodeID
     package let selfAddress: NodeAddress
@@ -17,7 +17,8 @@ package struct ClusterView: Sendable {
     package let members: OrderedTable<MemberReport>
     package let raft: RaftView
     package let gossip: GossipCounters
-    /// Lifeguard's local health score; 0 means healthy.
+    /// How much this node doubts its own responsiveness (the local health score of Lifeguard, an
+    /// extension of SWIM gossip); 0 means healthy.
     package let localHealthScore: Int
     /// Problems that this node has found in itself.
     package var condition = OwnCondition()
@@ -64,7 +65,8 @@ package struct ClusterView: Sendable {
         return view
     }
 
-    /// The view with ``preview`` as its state, if there is one. No decision may use it.
+    /// This view with the newer state that a node with a hanging disk has fetched from a peer
+    /// (``preview``), if there is one. It is for display only, and no decision may be based on it.
     package var withPreview: ClusterView {
         guard let preview else { return self }
         var view = self
@@ -107,12 +109,13 @@ package struct ClusterView: Sendable {
         return members[node]?.health ?? (isStale ? .suspect : .alive)
     }
 
-    /// The process of a node, as far as it has been heard of; ``Boot/none`` before that.
+    /// Identifies the node's latest known process; ``Boot/none`` if this node has not heard of any.
     package func boot(of node: NodeID) -> Boot {
         node == selfID ? boot : members[node]?.boot ?? .none
     }
 
-    /// The process of a replica. Until this node has heard of it, that is the one in the log.
+    /// Identifies the replica's latest known process. If gossip has not reported one yet, this is
+    /// the process that the shard's in-sync set lists.
     package func boot(of replica: NodeID, in shard: Shard) -> Boot {
         let heard = boot(of: replica)
         return heard == .none ? shard.inSync.first { $0.node == replica }?.boot ?? heard : heard
@@ -124,9 +127,9 @@ package struct ClusterView: Sendable {
         shard.inSync.contains(InSyncMember(node: replica, boot: boot(of: replica, in: shard)))
     }
 
-    /// The member's impairment; nil if it is healthy or down. This node does not wait for the log
-    /// to list its own overdue fsync, because the log may be on the same disk. The leader's verdict
-    /// also counts before it is committed, because the disks of most voters may hang.
+    /// Returns why the member, although alive, cannot do its work; nil if it is healthy or down.
+    /// Two findings count before they are committed, because hanging disks may prevent the commit:
+    /// this node's own overdue fsync, and the impairments that the leader has detected.
     package func impairment(of node: NodeID) -> Impairment? {
         if let listed = state.impairments[node] ?? condition.pendingImpairments[node] {
             return health(of: node).isPresent ? listed : nil
@@ -163,8 +166,9 @@ package struct ClusterView: Sendable {
             && preview?.revision == other.preview?.revision
     }
 
-    /// The libraries that clients call. A node that replays its log uses those of its disk, so a
-    /// restart brings no deleted library back.
+    /// The Redis function libraries that clients can call. While a restarted node replays its log,
+    /// these come from the last state on its disk, so that a deleted library does not briefly
+    /// reappear.
     package var functions: FunctionTable { remembered?.functions ?? state.functions }
 
     /// Whether ``functions`` is known. It is false in the first moments of a process or a
@@ -190,11 +194,12 @@ package struct ClusterView: Sendable {
         raft.leader != nil && state.seal == nil && state.slots.assignedCount > 0
     }
 
-    /// Whether the cluster ``isServing``, and every slot has a reachable owner.
+    /// Whether the cluster has a leader and every slot has a reachable primary.
     package var isServingEverything: Bool { isServing && hasFullCoverage }
 
-    /// Whether every slot has a reachable owner. A missing leader does not count: the leases
-    /// outlast an election or the search for a relay, and the primaries stop by themselves later.
+    /// Whether every slot has a reachable primary. This stays true while the leader is briefly
+    /// missing, because the primaries' leases outlast an election, and the primaries stop serving
+    /// by themselves if it takes longer.
     package var hasFullCoverage: Bool {
         state.slots.isComplete && !condition.isIsolated
             && state.shards.allSatisfy { shard in

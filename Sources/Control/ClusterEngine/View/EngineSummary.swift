@@ -2,7 +2,8 @@ package import EmberCluster
 import GossipProtocol
 package import RaftConsensus
 
-/// The facts that a driver or a checker needs after every input, in one piece.
+/// A snapshot of the engine's key values, which the node's event loop and the tests' invariant
+/// checks read after every input.
 package struct EngineSummary: Sendable {
     package let identity: NodeIdentity
     package let timeline: Timeline
@@ -20,7 +21,8 @@ package struct EngineSummary: Sendable {
     package let revision: Revision
     package let isSealed: Bool
     package let hasTombstones: Bool
-    /// See ``ClusterEngine/isSilent``.
+    /// Whether this process sends nothing yet, because it is still checking that no other process
+    /// has its node id.
     package let isSilent: Bool
     /// Until when the data path may serve; zero without a lease.
     package let leaseDeadline: Instant

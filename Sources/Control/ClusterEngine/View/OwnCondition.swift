@@ -10,23 +10,27 @@ package struct OwnCondition: Hashable, Sendable {
     package var isDiskHanging = false
     /// The age of an fsync that is overdue, whether or not clients wait for it.
     package var overdueFsync: Duration?
-    /// The impairments that the leader has found, and has not been able to commit yet.
+    /// The members that the leader has found to be impaired (alive, but unable to do their work),
+    /// as far as it could not commit that to the log yet.
     package var pendingImpairments: OrderedTable<Impairment> = OrderedTable()
     /// A thread of the data path that has not answered for ``EngineSettings/threadTimeout``.
     package var stuckThread: WatchedThread?
     /// The addresses that this node asks for a leader, while it knows none.
     package var askedForLeader: [NodeAddress] = []
-    /// The cluster may have a leader that this node does not hear of, and so another topology.
+    /// Whether this node may be cut off from a working leader, so that its topology may be
+    /// outdated.
     package var isIsolated = false
     /// This node has left another cluster, by removal or reset, and has been alone since then.
     package var hasLeft = false
-    /// Why this node, which forms, joins or rejoins its cluster by itself, has no role yet.
+    /// Why this node is still waiting to form, join or rejoin its cluster automatically; nil if it
+    /// is not waiting.
     package var notFormed: String?
     /// The recovery of a quorum keeps this node from voting and serving.
     package var isFenced = false
     /// This node is writing a new identity to its disk, for example after its removal.
     package var isAdopting = false
-    /// This node has founders, and is not in their cluster yet.
+    /// Whether this node is configured to form a cluster with certain founding nodes, and has not
+    /// joined it yet.
     package var awaitsCluster = false
     /// Whether this process has applied every entry that was committed before it started.
     package var knowsPast = false
@@ -46,6 +50,7 @@ package struct OwnCondition: Hashable, Sendable {
 /// How the timing of a node differs from what its cluster needs (see "Leases" in
 /// ClusterEngine/DESIGN.md).
 package enum TimingConflict: Hashable, Sendable {
-    /// The cluster's leases may end during an election that waits for this node.
+    /// The cluster's lease is too short for this node's election timeout, so leases may expire
+    /// before an election ends.
     case shortLease(Duration, electionTimeout: Duration)
 }

@@ -1,16 +1,17 @@
 @_spi(Mutants) package import EmberCluster
 package import RaftConsensus
 
-/// The topology in the form that the data path needs. It is immutable: another topology, or a slot
-/// that is held, makes a new one. Every connection reads it without a lock.
+/// The routing table that says, for each slot, whether this node serves a command or redirects it.
+/// It is immutable and is replaced on every change, so all connections read it without a lock.
 package final class RoutingSnapshot: Sendable {
     /// Where one command goes.
     package enum Route: Equatable, Sendable {
         /// This node owns the slot; serve it while the lease holds.
         case here
-        /// `MOVED` to ``target(_:)`` of this index.
+        /// Redirect with `MOVED` to the node that ``target(_:)`` returns for this index.
         case moved(Int)
-        /// This node owns the slot, and it or one of its keys is about to leave.
+        /// The command must wait, because this node is handing over the slot or migrating one of
+        /// its keys.
         case paused
         /// This node owns the slot, whose keys are being migrated one by one; see
         /// ``openRoute(_:)``.
@@ -36,22 +37,25 @@ package final class RoutingSnapshot: Sendable {
     package let isReplica: Bool
     /// One bit for each slot of the shard that this node replicates; empty on a primary.
     private let replicated: [UInt64]
-    /// Per slot: 0 unassigned, 1 here, one of the codes below, else 2 + index of a target.
+    /// The route of each slot: 0 if it is unassigned, 1 if it is served here, one of the special
+    /// codes below, or else 2 plus an index into ``targets``.
     private let owners: [UInt16]
     private static let pausedCode = UInt16.max
     private static let heldCode = UInt16.max - 1
     private static let openCode = UInt16.max - 2
     private static let goneCode = UInt16.max - 3
-    /// The code of a slot that this node owns, and that is in one of the ``closures``.
+    /// The value in ``owners`` for a slot that this node owns, but that an operation has closed to
+    /// clients (see ``closures``).
     private static let closedCode = UInt16.max - 4
     /// The slots of the whole cluster that are closed to clients. Nearly always empty.
     package let closures: [ClosedRoute]
-    /// The open slots whose migration involves this node.
+    /// The slots that are being migrated key by key (`CLUSTER SETSLOT`) from or to this node's
+    /// shard.
     private let openRoutes: OrderedTable<OpenRoute>
     /// Whether commands for some slots of this node wait.
     package let hasPausedSlots: Bool
-    /// Slots that this node has proposed to take over. Their source may learn of the decision
-    /// before this node does.
+    /// Slots that this node has proposed to take over in a migration. The source shard may learn of
+    /// the commit first, and redirect clients here before this node knows that it owns them.
     package let claimed: SlotSet
     /// The other primaries, to which clients are redirected.
     private let targets: [RedirectTarget]
@@ -163,8 +167,9 @@ package final class RoutingSnapshot: Sendable {
         }
     }
 
-    /// A copy of this routing in which exactly `slots`, as far as this node owns them, are held
-    /// (see ``isHeld(_:)``).
+    /// Returns a copy in which commands for `slots` wait while keys are being migrated (see
+    /// ``isHeld(_:)``). Slots that this node does not own are ignored, and slots that were held
+    /// before are released.
     package func holding(_ slots: SlotSet, claiming claimed: SlotSet) -> RoutingSnapshot {
         RoutingSnapshot(self, holding: slots, claiming: claimed)
     }
@@ -191,8 +196,8 @@ package final class RoutingSnapshot: Sendable {
         targets = other.targets
     }
 
-    /// The slots whose keys the store keeps: those of the shard, and the open slots that it is
-    /// importing.
+    /// The slots whose keys this node keeps: those of its shard, and those that the shard is
+    /// importing key by key.
     private static func keptSlots(
         of shard: ShardID?, importing imports: [OpenSlot], in state: ClusterState
     ) -> SlotSet {
@@ -250,7 +255,8 @@ package final class RoutingSnapshot: Sendable {
         closures.contains { $0.closure.slots.contains(slot) }
     }
 
-    /// Whether commands for this slot wait, because it changes hands or is held.
+    /// Whether commands for this slot wait, because the slot is being handed to another shard or
+    /// one of its keys is being migrated.
     package func isPaused(_ slot: HashSlot) -> Bool { owners[slot.index] >= Self.heldCode }
 
     /// Whether the log may have given this node the slot, and the node has not heard of it yet.
@@ -261,11 +267,12 @@ package final class RoutingSnapshot: Sendable {
     /// Whether commands for this slot wait while one of its keys is sent to another server.
     package func isHeld(_ slot: HashSlot) -> Bool { owners[slot.index] == Self.heldCode }
 
-    /// This node's part in the migration of an open slot; nil if the slot is not open, or does not
-    /// involve this node.
+    /// This node's role in the key-by-key migration of the slot; nil if there is no such migration,
+    /// or it does not involve this node.
     package func openRoute(_ slot: HashSlot) -> OpenRoute? { openRoutes[slot] }
 
-    /// The latest ``OpenRoute/opening``; 0 without open slots.
+    /// The revision at which the newest key-by-key slot migration involving this node began; 0 if
+    /// there is none.
     package var lastOpening: Revision { openRoutes.lazy.map(\.opening).max() ?? 0 }
 
     package var hasOpenSlots: Bool { !openRoutes.isEmpty }
@@ -301,7 +308,7 @@ package struct ClosedRoute: Sendable {
     }
 }
 
-/// A node's part in an open slot.
+/// A node's role in the key-by-key migration of one slot, as started by `CLUSTER SETSLOT`.
 package struct OpenRoute: Identifiable, Sendable {
     package enum Role: Sendable {
         /// The primary of the source.
@@ -313,7 +320,8 @@ package struct OpenRoute: Identifiable, Sendable {
     }
 
     package let id: HashSlot
-    /// Identifies this opening of the slot; see ``OpenSlot/opening``.
+    /// The revision at which this migration of the slot began, which distinguishes it from earlier
+    /// ones; see ``OpenSlot/opening``.
     package let opening: Revision
     package let role: Role
     /// The target's primary; nil if it is gone.
