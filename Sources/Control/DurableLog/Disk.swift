@@ -1,4 +1,4 @@
-/// One flat directory of files: all that durable state needs from the world.
+/// The file operations that durable storage needs, on one directory without subdirectories.
 ///
 /// It is a reference type, so copies of a log share it. File names contain no path separator. It
 /// has one user at a time, and each call blocks until it is done. After a crash:
@@ -38,7 +38,7 @@ package protocol Disk: AnyObject {
     /// Removes a file. It is no error if the file does not exist.
     func remove(_ name: String) throws(DiskError)
 
-    /// Returns when the names are on stable storage.
+    /// Syncs the directory, so that created, renamed and removed files stay that way after a crash.
     func flushDirectory() throws(DiskError)
 
     /// Free space; nil when the disk does not report it.
@@ -69,9 +69,10 @@ package struct DiskSpace: Hashable, Sendable {
         self.total = total
     }
 
-    /// Space that is kept for votes and for entries from a leader, after proposals are refused. It
-    /// holds some segments and a second snapshot. On a small volume it is an eighth; otherwise the
-    /// volume would count as full from the start.
+    /// The free space, in bytes, below which new proposals are refused, so that the node can still
+    /// store votes and entries from the leader. It is 64 MiB, enough for some log segments and a
+    /// second snapshot, but at most an eighth of the volume, so that a small volume does not count
+    /// as full from the start.
     package var reserve: Int { min(64 << 20, total / 8) }
 
     /// Whether proposals should be refused now, before a write fails.

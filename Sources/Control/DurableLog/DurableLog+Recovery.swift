@@ -8,10 +8,11 @@ import WireCodec
 package struct RecoveredLog<Command: Sendable & Equatable>: Equatable, Sendable {
     /// Whether no log was found: the node starts for the first time, or its directory was emptied.
     package var isNew: Bool
-    /// The log lacks something that the node had promised. The owner of the directory sets this;
-    /// recovery cannot know it.
+    /// Whether the log may lack votes or entries that the node had acknowledged. The caller sets
+    /// this, because it cannot be seen from the log files.
     package var isLost = false
-    /// An operator has made the node the only voter. The owner of the directory sets this too.
+    /// Whether an operator has made the node the only voter with `--force-new-configuration`. The
+    /// caller sets this.
     package var isForced = false
     package var hardState: HardState
     package var snapshot: SnapshotToInstall?
@@ -20,7 +21,7 @@ package struct RecoveredLog<Command: Sendable & Equatable>: Equatable, Sendable 
     /// The repairs of damage from a crash, to be reported in the node's log output.
     package var repairs: [LogRepair]
 
-    /// Whether nothing was ever written into it, or all of that is gone.
+    /// Whether the log has no term, vote, entry or snapshot.
     package var isBlank: Bool {
         hardState == HardState() && snapshot == nil && entries.isEmpty
     }
@@ -109,8 +110,8 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
     private var obsoleteNames: [String] = []
     private var chosenSnapshot: SnapshotFile<Storage>?
     private var isSnapshotUnnamed = false
-    /// The end of the stream, which may not have reached the disk yet: a record, or a whole segment
-    /// that has only its head.
+    /// The last record in the log, which recovery writes again because it may not have reached the
+    /// disk. For a segment with only its header, this is the whole file.
     private var lastRecord: (offset: Int, bytes: [UInt8]) = (0, [])
     private var tornByteCount = 0
 
@@ -155,10 +156,10 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
             || SnapshotFile(name: stem, on: disk) != nil
     }
 
-    /// Selects the newest segments, back to one that restarts the log or to a gap in the numbers.
-    /// Segments before a gap were being dropped when a crash came. If the gap is a lost segment
-    /// instead, recovery fails later, because no snapshot reaches the base of the first selected
-    /// segment.
+    /// Selects the segment files to replay: the newest ones, back to one that begins with a
+    /// received snapshot, or to a gap in the file numbers. A gap usually means that a crash
+    /// interrupted the removal of old segments. If a segment was lost instead, recovery fails
+    /// later, because no snapshot covers the missing entries.
     private mutating func selectSegments(_ sequences: [UInt64]) throws(LogError) {
         var rest = sequences.sorted()[...]
         while let sequence = rest.last {
@@ -246,7 +247,8 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         lastRecord = (lastOffset, [UInt8](bytes[lastOffset..<end.offset]))
     }
 
-    /// Checks that a record is the next of the stream.
+    /// Checks that the record's number and checksum chain continue the previous record, and
+    /// advances past it.
     private mutating func step(over record: LogRecord, in name: String) throws(LogError) {
         guard record.number == end.number, record.previousChecksum == end.checksum else {
             throw .damaged(
@@ -293,8 +295,9 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         bytes.allSatisfy { $0 == 0 }
     }
 
-    /// Notes that the last record is the torn end of an unfinished flush, unless something proves
-    /// that it had once been whole.
+    /// Treats a damaged record as an interrupted last write, to be cut off. Throws if an intact
+    /// record or another segment follows, because the damaged record must then have been flushed
+    /// once.
     private mutating func cutTail(
         _ position: Int, _ name: String, _ bytes: UnsafeRawBufferPointer
     ) throws(LogError) {
@@ -319,8 +322,8 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
 
     mutating func chooseSnapshot() throws(LogError) {
         let base = shape.base
-        // Only the newest one must fit the log. A power cut can bring back an older one, whose
-        // entry was in a segment that is gone.
+        // Only the newest snapshot must match the log. A power cut can bring back an older, deleted
+        // snapshot whose last entry is no longer in the log.
         if let newest = snapshots.last, newest.index >= base.index {
             guard shape.term(at: newest.index) == newest.term else {
                 throw .damaged(

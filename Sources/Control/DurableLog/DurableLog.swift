@@ -22,7 +22,7 @@ package import WireCodec
 /// Invariants: `durable` is what recovery would find now; `accepted` is `durable` followed by
 /// `queued`.
 package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
-    /// Where the stream ends.
+    /// The position at which the next record will be written.
     struct End {
         /// The byte offset in the active segment.
         var offset: Int
@@ -64,15 +64,15 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         accepted = shape
     }
 
-    /// Term and vote as recovery would find them now.
+    /// The term and vote that are on disk, and would survive a crash now.
     package var durableHardState: HardState { durable.hardState }
-    /// The index of the last entry that recovery would find now.
+    /// The index of the last entry that is on disk, and would survive a crash now.
     package var durableIndex: LogIndex { durable.lastIndex }
 
-    /// Whether recovery would find nothing.
+    /// Whether the disk has no term, vote, entry or snapshot.
     package var isBlank: Bool { durable == LogShape() && snapshotPoint == nil }
 
-    /// Where the stream ends in the last segment.
+    /// The byte offset after the last record in the newest segment file.
     package var endOffset: Int { end.offset }
 
     /// Whether ``flush()`` has something to do.
@@ -116,9 +116,9 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         }
     }
 
-    /// Makes a snapshot of the local state machine durable, replacing the previous snapshot. An
-    /// older snapshot is ignored. One at the same index replaces the previous one, because that
-    /// state may have been wrong.
+    /// Writes a snapshot of the local state machine to disk, replacing the previous one. An older
+    /// snapshot is ignored. One at the same index is written, because it may correct a state that
+    /// had diverged from the cluster's.
     ///
     /// - Parameter snapshot: A snapshot whose last entry is durable in this log.
     package mutating func saveSnapshot(_ snapshot: SnapshotToInstall) throws(LogError) {
@@ -259,9 +259,10 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         try onDisk { () throws(DiskError) in try disk.remove(name) }
     }
 
-    /// Makes a segment that holds its head, and a first write, durable under the temporary name.
+    /// Writes and flushes a new segment file under its temporary name. It holds the header record
+    /// and, if given, a first write.
     ///
-    /// - Returns: Where the stream then ends.
+    /// - Returns: The position for the next record in the new segment.
     static func prepareSegment(
         _ head: SegmentHead, with write: RaftWrite<Command>? = nil, after end: End,
         on disk: Storage

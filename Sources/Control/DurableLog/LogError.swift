@@ -38,8 +38,8 @@ extension LogError {
     package init(_ error: DiskError) {
         switch (error.reason, error.operation) {
         case (.noDescriptor, _): self = .noDescriptor(error)
-        // A full disk is retryable only before the flush. A flush that finds no space has lost
-        // written bytes, like any failed flush.
+        // A full disk is retryable only if it is reported before the fsync. After a failed fsync,
+        // the kernel may have dropped the written bytes, whatever the cause.
         case (.full, .create), (.full, .write), (.full, .truncate): self = .diskFull(error)
         case (.full, _), (.failed, _): self = .disk(error)
         }

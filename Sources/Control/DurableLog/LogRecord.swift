@@ -75,7 +75,8 @@ struct LogRecord {
         return checksum
     }
 
-    /// The first intact record behind `offset` that comes later in the stream than `number`.
+    /// Searches after a damaged record at `offset` for an intact record with a higher number than
+    /// `number`. Finding one proves that the damage is not just an interrupted last write.
     ///
     /// It tries every offset, because the length field of a damaged record cannot be trusted.
     /// Checking the record number first rules out random bytes without computing a checksum.

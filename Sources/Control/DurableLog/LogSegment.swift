@@ -20,7 +20,8 @@ import WireCodec
 // A segment is renamed to its final name only after its head has been flushed, so a crash can never
 // leave a damaged head.
 
-/// An entry by index and term; the term is nil where the log does not reach back to it.
+/// The index and term of a log entry. The term is nil if the entry has been removed from the log
+/// and its term is unknown.
 struct LogPosition: Hashable, Sendable {
     var index: LogIndex
     var term: Term?
@@ -81,7 +82,7 @@ enum LogSegment {
 
     private static let namePrefix = "log-"
 
-    /// Reads preamble and head.
+    /// Validates the magic bytes and version of a segment file, and decodes its first record.
     static func head(
         of file: String, in bytes: UnsafeRawBufferPointer
     ) throws(LogError) -> (head: SegmentHead, record: LogRecord) {

@@ -1,10 +1,10 @@
 import RaftConsensus
 
-/// The result of a stream of writes, without the commands: the indexes and terms of the entries,
-/// and the hard state.
+/// A summary of the Raft log without the commands: the indexes and terms of its entries, and the
+/// current term and vote.
 ///
-/// The live log and recovery both follow the stream with it, so that they cannot disagree about
-/// what a write means.
+/// Both the running log and crash recovery apply their writes to this type, so that they cannot
+/// disagree about what a write means.
 struct LogShape: Equatable {
     /// Consecutive entries of one term.
     private struct Run: Equatable {
@@ -13,7 +13,8 @@ struct LogShape: Equatable {
     }
 
     var hardState: HardState
-    /// The entry before the first.
+    /// The position just before the log's first entry, like Raft's `prevLogIndex` and
+    /// `prevLogTerm`.
     private(set) var base: LogPosition
     private(set) var lastIndex: LogIndex
     /// Ascending in index and term; empty when there are no entries.
@@ -25,7 +26,7 @@ struct LogShape: Equatable {
         lastIndex = base.index
     }
 
-    /// The last entry, or the base.
+    /// The position of the last entry; ``base`` if the log is empty.
     var last: LogPosition { LogPosition(index: lastIndex, term: term(at: lastIndex)) }
 
     /// The term of an entry or of the base; nil if the log does not have that index.

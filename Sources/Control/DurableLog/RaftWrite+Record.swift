@@ -18,7 +18,7 @@ private enum Part {
     static let truncation: UInt8 = 1
     static let entries: UInt8 = 2
     static let hardState: UInt8 = 4
-    /// Parts of later versions.
+    /// The flag bits that are reserved for fields of later format versions.
     static let unknown: ClosedRange<UInt8> = 3...7
 }
 
@@ -53,7 +53,8 @@ extension RaftWrite where Command: WireCodable {
         if let hardState { writer.value(hardState) }
     }
 
-    /// Reads what ``encodeForLog(into:)`` wrote; tokens and messages are not kept.
+    /// Decodes a write that ``encodeForLog(into:)`` has stored. Its token and outgoing messages are
+    /// not stored, so they are empty.
     init(fromLog reader: inout WireReader) throws(WireError) {
         let parts = try reader.uint8("parts of a write")
         var truncation: LogIndex?

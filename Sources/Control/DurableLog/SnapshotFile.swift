@@ -2,7 +2,8 @@ import EmberCluster
 import RaftConsensus
 import WireCodec
 
-/// A snapshot on disk: the point, a varint length, and the state in an ``AtomicFile``.
+/// A Raft snapshot on disk. It is an ``AtomicFile`` that holds the snapshot's index, term and
+/// configuration, followed by the length-prefixed state.
 ///
 /// The file name contains the index and term, so that recovery can choose a snapshot without
 /// reading it. A snapshot under its final name is always part of the log's history. One that was

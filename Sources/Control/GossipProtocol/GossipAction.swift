@@ -4,18 +4,18 @@ public import EmberCluster
 public enum GossipAction: Hashable, Sendable {
     /// Send one datagram. May be lost.
     case send(GossipPacket, to: NodeID)
-    /// Send over a stream: a request on a new one, a reply on the one that brought the request. May
-    /// fail without notice.
+    /// Send this message of a full state exchange over TCP: a request on a new connection, a reply
+    /// on the one that brought the request. A failure need not be reported.
     case sync(GossipSync, with: NodeID)
     /// Ask the node over a stream whether it is there. Report success with
     /// ``GossipCore/streamPingAnswered(by:sequence:at:)``; failure needs no report.
     case streamPing(NodeID, sequence: UInt64)
     /// Another member has become alive, suspect or dead here, or has left.
     case healthChanged(MemberEvent)
-    /// The member has restarted, so whatever its previous process held is void.
+    /// The member has restarted, so any state that refers to its previous process is invalid.
     case restarted(NodeID, boot: Boot, previous: Boot, at: Instant)
-    /// Somebody knows a newer topology, or another one of the same revision, which is a fault.
-    /// Repeated at most once a second for one hint.
+    /// The sender has a newer topology than this node, or a different one with the same revision,
+    /// which indicates a bug or corruption. Repeated at most once a second for the same revision.
     case topologyHeard(TopologyHint, from: NodeID)
     /// The member announces another address than the listed one. The listed address stays
     /// authoritative here.
@@ -23,10 +23,12 @@ public enum GossipAction: Hashable, Sendable {
     /// Datagrams to the node are blocked: in three probes in a row it has answered on a stream, but
     /// neither directly nor through helpers. Reported once, until a datagram gets through again.
     case datagramsLost(NodeID)
-    /// Others know a later boot epoch of this node than its own. Either its disk is older than its
-    /// last process, or a second process has its id. See ``GossipCore/adopt(boot:at:)``.
+    /// Others know a higher boot epoch (restart counter) of this node than its own. Either it was
+    /// started from an outdated disk, or a second process has its id. See
+    /// ``GossipCore/adopt(boot:at:)``.
     case bootSuperseded(by: Boot)
-    /// The leave has been announced, or its time is over: the process may end.
+    /// This node has announced that it leaves, or has run out of time to do so. The process may
+    /// exit now.
     case leaveFinished
 }
 
@@ -47,7 +49,7 @@ public struct MemberEvent: Hashable, Sendable {
     /// When this node learned of it, not when it happened.
     public let at: Instant
 
-    /// For tests of code that handles events. ``GossipCore`` makes the real ones.
+    /// Creates an event, for tests of code that handles events. ``GossipCore`` makes the real ones.
     public init(
         id: NodeID, old: MemberHealth, new: MemberHealth, boot: Boot,
         incarnation: Incarnation, accusers: [NodeID], at: Instant
@@ -69,13 +71,14 @@ public struct GossipCounters: Hashable, Sendable {
     public internal(set) var probesSent: UInt64 = 0
     /// Probes that were answered, by any ``ProbePath``.
     public internal(set) var probesAcked: UInt64 = 0
-    /// The part of ``probesAcked`` that a helper relayed.
+    /// The part of ``probesAcked`` that was answered only through another member.
     public internal(set) var probesAckedByHelper: UInt64 = 0
     /// The part of ``probesAcked`` that was answered over a stream.
     public internal(set) var probesAckedByStream: UInt64 = 0
     /// Probes without any answer. Each one accuses its target.
     public internal(set) var probesFailed: UInt64 = 0
-    /// Nacks that helpers of failed probes owed and did not send.
+    /// How often, in a failed probe, a member that was asked to ping the target sent no reply at
+    /// all, not even a nack. This points to a problem with this node's own network.
     public internal(set) var nacksMissed: UInt64 = 0
     /// Members that became suspect here, whoever accused them.
     public internal(set) var suspicions: UInt64 = 0
@@ -85,15 +88,16 @@ public struct GossipCounters: Hashable, Sendable {
     public internal(set) var deathsDeclared: UInt64 = 0
     /// Independent accusations that shortened a suspicion.
     public internal(set) var confirmations: UInt64 = 0
-    /// Suspects and dead that came back by a higher incarnation.
+    /// How often a suspect or dead member turned out to be alive.
     public internal(set) var recoveries: UInt64 = 0
-    /// Accusations of this node that it answered with a higher incarnation.
+    /// How often this node has refuted a rumor that it is suspect or dead.
     public internal(set) var refutations: UInt64 = 0
-    /// Ticks that came so late that the probe under way was cancelled and suspicions restarted.
+    /// How often this process stalled for so long that it cancelled its running probe and restarted
+    /// the timeouts of its suspicions.
     public internal(set) var stalls: UInt64 = 0
-    /// Datagrams of every kind, whether they arrived or not.
+    /// Datagrams sent, of every kind, whether they arrived or not.
     public internal(set) var packetsSent: UInt64 = 0
-    /// Datagrams of every kind, ignored ones included.
+    /// Datagrams received, of every kind, including ignored ones.
     public internal(set) var packetsReceived: UInt64 = 0
     /// Packets that were ignored: those sent under this node's own id, pings for another target,
     /// and acks or nacks that match no probe.
@@ -102,9 +106,9 @@ public struct GossipCounters: Hashable, Sendable {
     public internal(set) var rumorsReceived: UInt64 = 0
     /// Rumors dropped because the queue was full.
     public internal(set) var rumorsDropped: UInt64 = 0
-    /// Messages of push/pull exchanges. One exchange has two or three.
+    /// Messages sent in full state exchanges (push/pull). One exchange has two or three messages.
     public internal(set) var syncsSent: UInt64 = 0
-    /// Messages of push/pull exchanges that came from other nodes.
+    /// Messages received in full state exchanges (push/pull).
     public internal(set) var syncsReceived: UInt64 = 0
 
     /// Creates counters that are all zero.

@@ -1,7 +1,7 @@
 @_spi(Mutants) import EmberCluster
 
-/// Spreads this node's topology hint, and decides which hints of other nodes are reported to the
-/// owner of the ``GossipCore``.
+/// Spreads the revision and hash of this node's topology (its *hint*), and decides when another
+/// node's hint shows a newer or conflicting topology that must be reported.
 struct TopologyNews: Sendable {
     private(set) var hint = TopologyHint.none
     /// How many more packets must carry the hint before it no longer counts as news.
@@ -41,7 +41,8 @@ struct TopologyNews: Sendable {
 /// Dissemination (SWIM, 4.1): news is piggybacked on every outgoing packet, and is also sent in
 /// dedicated rounds of gossip for as long as there is any.
 extension GossipCore {
-    /// Queues news for the others, and starts a round at once if none has gone out just now.
+    /// Queues a rumor for the other members, and schedules a round of gossip as soon as the gossip
+    /// interval allows.
     mutating func enqueue(_ rumor: GossipRumor, at now: Instant) {
         guard !members.isEmpty else { return }
         counters.rumorsDropped += UInt64(rumors.add(rumor))
@@ -54,7 +55,7 @@ extension GossipCore {
         gossipAt = max(now, earliest)
     }
 
-    /// Ends the rounds once all news has been sent often enough.
+    /// Stops the gossip timer once all rumors have been sent often enough.
     mutating func restIfDisseminated() {
         if !hasNews { gossipAt = nil }
     }
@@ -98,7 +99,8 @@ extension GossipCore {
         let peers = pickMembers(settings.gossipFanout) {
             $0.health.isPresent || $0.health == .dead && now < $0.since.after(window)
         }
-        // No peer is left to gossip to. Push/pull updates those that come back.
+        // Drop the news if no peer is left to send it to. Members that come back get it through a
+        // full state exchange (push/pull).
         if peers.isEmpty {
             rumors.removeAll()
             topology.stopSpreading()
@@ -108,12 +110,14 @@ extension GossipCore {
         gossipAt = hasNews ? now.after(timing.gossipInterval) : nil
     }
 
-    /// Reports a newer topology at once, and again once a second while it stays news.
+    /// Emits an action if the sender has a newer or conflicting topology. It is repeated at most
+    /// once a second until this node has caught up.
     mutating func noteTopologyHint(_ hint: TopologyHint, from sender: NodeID, at now: Instant) {
         if topology.heard(hint, at: now) { emit(.topologyHeard(hint, from: sender)) }
     }
 
-    /// Records that the sender was heard. Returns false if a later boot of it is known.
+    /// Records that a message has arrived from the sender. Returns false if it comes from a process
+    /// that has since been replaced by a restart.
     mutating func noteSender(
         _ sender: NodeID, boot: Boot, at now: Instant
     ) -> Bool {
@@ -131,8 +135,8 @@ extension GossipCore {
         return true
     }
 
-    /// The claim that the member must refute; nil if there is none. (A member that has left has
-    /// nothing to refute.)
+    /// Returns the rumor that the member is suspect or dead, so that the member can refute it; nil
+    /// if it is alive or has left.
     func accusation(of id: NodeID) -> GossipRumor? {
         if Mutant.suspectNotNotified.isPlanted { return nil }
         guard !suspicions.isEmpty || members.deadCount > 0, let position = members.position(of: id)
@@ -143,7 +147,7 @@ extension GossipCore {
         }
     }
 
-    /// The present belief about a member, as a rumor.
+    /// Returns this node's current state of a member in the form of a rumor.
     func lastKnown(at position: Int) -> GossipRumor {
         let record = members[position]
         let id = members.id(at: position)

@@ -11,8 +11,8 @@ extension GossipCore {
     }
 
     /// Announces that this node leaves, so that the others do not suspect it. The node stops
-    /// probing but answers, until ``GossipAction/leaveFinished``. Only a new boot epoch brings it
-    /// back.
+    /// probing, but answers pings until ``GossipAction/leaveFinished``. It can return only by
+    /// restarting.
     public mutating func leave(at now: Instant) {
         guard presence == .member else { return }
         guard !members.isEmpty else {
@@ -31,7 +31,8 @@ extension GossipCore {
     /// The packet that announces the death of this process. Give it to a watchdog that knows for
     /// sure when the process has ended, and sends it then.
     ///
-    /// The receivers skip the suspicion; see ``MemberReport/hasEnded``.
+    /// The receivers mark the node as dead at once, without suspecting it first; see
+    /// ``MemberReport/hasEnded``.
     public var deathNotice: GossipPacket {
         let death = GossipRumor(
             subject: selfID, boot: boot, incarnation: incarnation.next,

@@ -1,7 +1,8 @@
 @_spi(Mutants) public import EmberCluster
 
-/// The failure detector proper (SWIM, 3.1 and 4.3; Lifeguard, IV-A): each period one member is
-/// asked directly, then through helpers and a stream, and accused if nothing comes back.
+/// The probes that detect failures (SWIM, 3.1 and 4.3; Lifeguard, IV-A). In each period, one member
+/// is pinged directly, then through other members (the *helpers*) and over TCP. It becomes suspect
+/// if nothing comes back.
 extension GossipCore {
     ///     off ──▶ idle ──▶ direct ──▶ indirect
     ///              ▲─ ack ───┘           │
@@ -18,8 +19,9 @@ extension GossipCore {
 
     struct Probe: Sendable {
         let target: NodeID
-        /// The target's standing when the probe began. A failed probe accuses only this standing,
-        /// so the accusation has no effect if the target has refuted it meanwhile.
+        /// The target's process and incarnation number when the probe began. A failed probe accuses
+        /// only that incarnation, so it has no effect if the target has announced a higher one
+        /// meanwhile.
         let standing: MemberStanding
         let sequence: UInt64
         let sentAt: Instant
@@ -36,7 +38,8 @@ extension GossipCore {
         let target: NodeID
         /// The sequence number of this node's own ping to the target.
         let sequence: UInt64
-        /// When the nack is due; nil once it has been sent, or if Lifeguard is off.
+        /// When to send the requester a nack, which says that the target has not answered yet; nil
+        /// once it has been sent, or if Lifeguard is off.
         var nackAt: Instant?
         let endsAt: Instant
 
@@ -71,7 +74,8 @@ extension GossipCore {
         askHelpers(probe, at: now)
     }
 
-    /// The node answered the ping that ``GossipAction/streamPing(_:sequence:)`` asked for.
+    /// Reports that `target` has answered the TCP ping that
+    /// ``GossipAction/streamPing(_:sequence:)`` asked for.
     public mutating func streamPingAnswered(
         by target: NodeID, sequence: UInt64, at now: Instant
     ) {
@@ -222,9 +226,9 @@ extension GossipCore {
         }
     }
 
-    /// Reports a member that several probes in a row have reached only by stream. It is reported
-    /// once, until a datagram gets through again. A member that has just joined or returned gets a
-    /// grace period, because it may still be busy.
+    /// Reports a member that several probes in a row have reached only over TCP, which suggests
+    /// that UDP is blocked. It is reported once, until a datagram gets through again. A member that
+    /// has just joined or returned gets a grace period, because it may still be busy.
     private mutating func noteStreamOnly(_ position: Int, at now: Instant) {
         let id = members.id(at: position)
         let graceEnd = members[position].since.advanced(by: Self.datagramsLostGrace)
@@ -235,15 +239,16 @@ extension GossipCore {
         if member.probes == Self.datagramsLostProbeCount { emit(.datagramsLost(id)) }
     }
 
-    /// After this many stream-only probes in a row, a member's datagrams count as blocked. A loss
-    /// of 1 % makes 2 % of the probes fail, so three in a row for one member are no coincidence.
+    /// UDP to a member counts as blocked after this many probes in a row were answered only over
+    /// TCP. Ordinary packet loss of 1 % makes about 2 % of the pings fail, so three in a row are
+    /// unlikely to be chance.
     static let datagramsLostProbeCount = 3
     static let datagramsLostGrace = Duration.seconds(10)
 
-    /// Accuses the target of a failed probe, and worsens this node's local health by one for each
-    /// helper whose *nack* is missing. The Lifeguard paper also adds one for the failure itself. We
-    /// follow memberlist instead, where a failure that all helpers confirm does not count against
-    /// this node.
+    /// Marks the target of a failed probe as suspect. Each helper that has not even sent a *nack*
+    /// ("no answer yet") suggests that this node's own network is at fault, and adds one to its
+    /// local health score. The Lifeguard paper also adds one for the failure itself, but we follow
+    /// HashiCorp's memberlist, which does not.
     private mutating func failProbe(_ probe: Probe, at now: Instant) {
         counters.probesFailed += 1
         let missed = probe.helpers.count - probe.nackers.count
@@ -294,7 +299,8 @@ extension GossipCore {
 
     // MARK: The order of probes
 
-    /// The next present member in the shuffled round, so that each is probed once before any twice.
+    /// Returns the next alive or suspect member in the shuffled probe order, so that each is probed
+    /// once before any is probed twice.
     private mutating func nextProbeTarget() -> Int? {
         for _ in probeOrder.indices {
             if probePosition >= probeOrder.count {
@@ -308,8 +314,8 @@ extension GossipCore {
         return nil
     }
 
-    /// Updates the probe order after the members' positions have changed. New members are inserted
-    /// at random turns.
+    /// Updates the probe order after the member list has changed. New members are inserted at
+    /// random positions.
     mutating func moveProbeOrder(_ moves: [Int?]) {
         var isKept = [Bool](repeating: false, count: members.records.count)
         var walked = 0

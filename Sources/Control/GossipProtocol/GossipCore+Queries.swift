@@ -4,8 +4,9 @@ extension GossipCore {
     /// When ``tick(at:)`` is due next; ``Instant/distantFuture`` while the node is alone.
     public var nextDeadline: Instant { nextDeadline(probeLeeway: .zero) }
 
-    /// As ``nextDeadline``, for a caller that ticks regularly anyway: a routine probe may wait up
-    /// to `probeLeeway` for such a tick. Timeouts and hurried probes do not wait.
+    /// Returns when ``tick(at:)`` is due next, allowing a routine probe to begin up to
+    /// `probeLeeway` late. This saves wake-ups for a caller that ticks regularly anyway. Timeouts
+    /// and urgent probes are not delayed.
     public func nextDeadline(probeLeeway: Duration) -> Instant {
         if case .departed = presence { return .distantFuture }
         var deadline = min(presenceDeadline, suspicions.nextDeadline)
@@ -18,7 +19,7 @@ extension GossipCore {
         return deadline
     }
 
-    /// Members the log lists, this node included whether listed or not: the n of the formulae.
+    /// The number of members, always including this node. It is the n in `GossipFormulae`.
     public var memberCount: Int { members.count + 1 }
 
     /// The present beliefs about all other listed members, ordered by id.

@@ -46,7 +46,8 @@ extension GossipCore {
         } else if rumor.standing == believed {
             let heard = members.heardAddress(at: position)
             guard heard != address, isFirstHand || heard == nil else { return }
-            // The boot was known only from a packet's header, which has no address.
+            // Pass the rumor on for its address. So far this process of the member may have been
+            // known only from a packet header, which has no address.
             noteAddress(address, at: position)
             enqueue(rumor, at: now)
         }
@@ -75,9 +76,9 @@ extension GossipCore {
             confirmSuspicion(rumor, by: accuser, now)
         } else if rumor.standing > believed {
             if believed.health == .dead, believed.boot == 0 || believed.boot == rumor.boot {
-                // The member stays dead, because an accusation does not show that it is alive. The
-                // death is not passed on, because others may still wait for the member to refute in
-                // this incarnation.
+                // A dead member stays dead when it is suspected in a newer incarnation, because a
+                // suspicion does not show that it is alive. This death is not gossiped, because
+                // others may still be waiting for the member to refute the suspicion.
                 let death = GossipRumor(
                     subject: rumor.subject, boot: rumor.boot, incarnation: rumor.incarnation,
                     claim: .dead(accuser: accuser))
@@ -96,7 +97,8 @@ extension GossipCore {
         switch suspicion.confirm(by: accuser, at: now) {
         case .known: return
         case .noted:
-            // Surplus accusations by others are not passed on, but a node always gossips its own.
+            // The suspicion has enough confirmations already, so further ones are not passed on.
+            // But a node always gossips its own.
             if accuser == selfID { enqueue(rumor, at: now) }
         case .counted:
             counters.confirmations += 1
@@ -117,9 +119,10 @@ extension GossipCore {
                 of: subject, by: accuser, minimum: minimum, maximum: minimum,
                 confirmationsWanted: 0, at: now)
         }
-        // Any present member but the subject and the first accuser can confirm. `presentCount`
-        // excludes this node, so only one is subtracted. If dead members counted, the survivors of
-        // a mass failure would wait for confirmations that cannot come.
+        // Count the members that could confirm the suspicion: all that are alive or suspect, except
+        // the subject and the first accuser. `presentCount` excludes this node, so only one is
+        // subtracted. If dead members counted, the survivors of a mass failure would wait for
+        // confirmations that cannot come.
         let confirmers = members.presentCount - 1
         return Suspicion(
             of: subject, by: accuser, minimum: minimum,
@@ -221,7 +224,8 @@ extension GossipCore {
         }
     }
 
-    /// Reports a later boot under this node's own id to the owner, once for each such boot.
+    /// Emits an action if others know a later process with this node's id, once for each such
+    /// process.
     mutating func noteOwnBoot(_ heard: Boot) {
         guard heard > bootHeard else { return }
         bootHeard = heard

@@ -4,13 +4,15 @@
 /// a dead member that answers. It repairs what rumors have missed, and merges the halves of a
 /// healed partition.
 extension GossipCore {
-    /// The first push/pull of a node, which it repeats until somebody replies.
+    /// The schedule of a node's first full state exchange (push/pull), which it repeats until some
+    /// member replies.
     struct FirstSync: Sendable {
         var at: Instant
         var isRepeated = false
     }
 
-    /// Takes one message of an exchange, and answers it; see ``GossipSync``.
+    /// Handles one message of a full state exchange (push/pull), and answers it; see
+    /// ``GossipSync``.
     ///
     /// A record that says *dead* counts only as an accusation by the sender, so that a live member
     /// can still refute it. A record that says *left* is final.
@@ -38,8 +40,9 @@ extension GossipCore {
         }
     }
 
-    /// A member has answered through `relay`, outside of gossip. If this node suspects that member
-    /// or has declared it dead, it begins an exchange with the relay.
+    /// Reports that a member has answered a cluster bus message by way of the member `relay`. If
+    /// this node believes the member to be suspect or dead, it starts a full state exchange with
+    /// the relay.
     ///
     /// Rumors are sent a limited number of times, so cut links can swallow all copies of a
     /// refutation. The relay either has the refutation, or passes the accusation on to the member.
@@ -78,9 +81,9 @@ extension GossipCore {
         return digest
     }
 
-    /// This node's records of the members in these buckets, itself first. It skips members without
-    /// a health report. It also skips live members that have not announced their address since this
-    /// start, because the list may have an old one.
+    /// Returns this node's records of the members in these hash buckets, its own first. It skips
+    /// members that it has never heard of. It also skips live members that have not announced their
+    /// address since they started, because the listed address may be outdated.
     private func records(in buckets: MembershipDigest.Buckets) -> [GossipSync.Record] {
         func isWanted(_ id: NodeID) -> Bool {
             buckets & 1 << MembershipDigest.Buckets(MembershipDigest.bucket(of: id)) != 0

@@ -21,12 +21,13 @@ public struct GossipCore: Sendable {
     public let address: NodeAddress
     /// The settings in force. Only ``setProbing(interval:timeout:)`` changes them.
     public private(set) var settings: GossipSettings
-    /// This process. Only ``adopt(boot:at:)`` changes it.
+    /// Identifies this run of the node's process, and increases with each restart. Only
+    /// ``adopt(boot:at:)`` changes it.
     public internal(set) var boot: Boot
     /// This node's incarnation. It rises whenever the node refutes an accusation.
     public internal(set) var incarnation = Incarnation.zero
-    /// Lifeguard's local health score. 0 means healthy, and each point adds one probe interval to
-    /// the time between probes.
+    /// How much this node doubts its own responsiveness (Lifeguard's local health score). 0 means
+    /// healthy, and each point adds one probe interval to the time between probes.
     public internal(set) var healthScore = 0
     /// Totals for metrics. Pass them to the next `GossipCore` of this process, so that the metrics
     /// never decrease.
@@ -117,8 +118,8 @@ public struct GossipCore: Sendable {
     private mutating func applyAll(
         _ heard: [GossipRumor], from sender: NodeID, at now: Instant
     ) {
-        // *Alive* comes first: it may make the accusations behind it stale (memberlist orders them
-        // so too).
+        // Apply the *alive* rumors first, as memberlist does, because they may refute accusations
+        // in the same packet.
         for rumor in heard where rumor.health == .alive { apply(rumor, from: sender, at: now) }
         for rumor in heard where rumor.health != .alive { apply(rumor, from: sender, at: now) }
     }
@@ -128,8 +129,8 @@ public struct GossipCore: Sendable {
     ) {
         switch body {
         case .ping(let sequence, let target):
-            // Answer even an outdated boot, because the answer shows it what this node believes
-            // about it.
+            // Answer even a process that has been replaced by a later one, so that it learns from
+            // the answer that it is outdated.
             receivePing(sequence, target: target, from: sender, isOfThisBoot: isOfThisBoot)
         case .pingRequest(let sequence, let target):
             receivePingRequest(sequence, target: target, from: sender, at: now)
@@ -165,7 +166,8 @@ public struct GossipCore: Sendable {
         advanceLeave(at: now)
     }
 
-    /// Takes another timing for probes. A probe or a suspicion that has begun keeps its deadline.
+    /// Changes the interval and timeout of probes. A probe or a suspicion that has begun keeps its
+    /// deadline.
     ///
     /// ``GossipSettings/problems`` must stay empty, or the process ends.
     public mutating func setProbing(interval: Duration, timeout: Duration) {
@@ -175,15 +177,17 @@ public struct GossipCore: Sendable {
         timing = GossipTiming(settings)
     }
 
-    /// Sets who is a member, as the log lists them; this node may be among them or not. Records of
-    /// those who stay are kept, those of others forgotten. Call it whenever the node table changed.
+    /// Sets the list of members, which may or may not include this node. The state of remaining
+    /// members is kept, and that of removed ones is forgotten. Call this whenever the cluster's
+    /// node table changes.
     public mutating func setMembers(
         _ listed: [(id: NodeID, address: NodeAddress)], at now: Instant
     ) {
         setMembers(MemberDirectory(listed), at: now)
     }
 
-    /// Takes a directory that the machines of a simulation may share.
+    /// Sets the list of members from a prepared directory, which the nodes of a simulation can
+    /// share to save memory.
     package mutating func setMembers(_ directory: MemberDirectory, at now: Instant) {
         guard directory != members.directory else { return }
         let wasAlone = members.isEmpty
@@ -219,16 +223,17 @@ public struct GossipCore: Sendable {
         restIfDisseminated()
     }
 
-    /// Sets the hint that every packet of this node carries. A newer one is gossiped at once, as
-    /// news is.
+    /// Sets the revision and hash of this node's topology, which every packet carries. A higher
+    /// revision starts a round of gossip, so that other nodes soon notice that they are behind.
     public mutating func setTopologyHint(_ hint: TopologyHint, at now: Instant) {
         guard topology.set(hint), !members.isEmpty, presence == .member else { return }
         topology.spread(on: transmissionLimit)
         scheduleGossip(at: now)
     }
 
-    /// Adopts a later boot epoch than its own, after ``GossipAction/bootSuperseded(by:)``. The
-    /// owner passes one more than the epoch that was heard, and has already made it durable.
+    /// Raises this node's boot epoch (its restart counter) after
+    /// ``GossipAction/bootSuperseded(by:)``. The caller passes one more than the epoch that was
+    /// heard, and must have stored it on disk.
     public mutating func adopt(boot: Boot, at now: Instant) {
         precondition(boot > self.boot, "boot epoch \(boot) <= \(self.boot)")
         self.boot = boot
@@ -258,7 +263,7 @@ public struct GossipCore: Sendable {
         return nextDeadline
     }
 
-    /// Whether ``drainActions()`` would return any.
+    /// Whether any actions are waiting for ``drainActions()``.
     public var hasActions: Bool { !actions.isEmpty }
 
     mutating func emit(_ action: GossipAction) {
@@ -374,7 +379,7 @@ extension GossipCore {
         var id: NodeID { rumor.subject }
     }
 
-    /// A member that datagrams do not reach, so far as is known.
+    /// A member whose last probes were answered only over TCP, so that UDP to it seems blocked.
     struct StreamOnly: Identifiable, Sendable {
         let id: NodeID
         var probes = 0

@@ -32,15 +32,16 @@ package enum GossipFormulae {
             scaled(stallTolerance, by: min(1, max(0, decades - 1))))
     }
 
-    /// How many independent confirmations make a suspicion as short as it can be:
-    /// `multiplier - 2`, or none if fewer than that many members could confirm at all.
+    /// How many other members must confirm a suspicion for its timeout to shrink to the minimum:
+    /// `multiplier - 2`, or 0 if there are not that many members who could.
     package static func confirmationsWanted(multiplier: Int, confirmersPossible: Int) -> Int {
         let wanted = max(0, multiplier - 2)
         return confirmersPossible < wanted ? 0 : wanted
     }
 
-    /// How long a suspicion with `confirmations` of `wanted` lasts from its start:
-    /// `max(min, max - (max - min) * ln(c + 1) / ln(k + 1))`; the minimum if none are wanted.
+    /// The time from the start of a suspicion until the member is declared dead, given
+    /// `confirmations` (c) of the `wanted` (k) ones:
+    /// `max(min, max - (max - min) * ln(c + 1) / ln(k + 1))`. It is the minimum if none are wanted.
     package static func suspicionTimeout(
         minimum: Duration, maximum: Duration, confirmations: Int, wanted: Int
     ) -> Duration {
@@ -51,13 +52,15 @@ package enum GossipFormulae {
         return max(minimum, maximum - scaled(maximum - minimum, by: share))
     }
 
-    /// Time between two probes: `interval * (score + 1)`. Only the interval grows: waiting longer
-    /// for a lost datagram does not bring it back, but helpers and streams get more time.
+    /// The time between two probes: `interval * (score + 1)`, so a node that doubts its own health
+    /// probes more slowly. The timeout of the direct ping does not grow, because waiting longer
+    /// does not bring back a lost datagram. The extra time goes to the indirect and TCP pings.
     package static func probePeriod(interval: Duration, healthScore: Int) -> Duration {
         interval * (healthScore + 1)
     }
 
-    /// Time between two push/pulls: `base * (ceil(log2 n - log2 32) + 1)` above 32 members.
+    /// The time between two full state exchanges (push/pull): `base` up to 32 members, and
+    /// `base * (ceil(log2 n - log2 32) + 1)` above.
     package static func syncPeriod(base: Duration, memberCount: Int) -> Duration {
         var factor = 1
         var reach = 32

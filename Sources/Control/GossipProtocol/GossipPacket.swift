@@ -10,7 +10,8 @@ public struct TopologyHint: Hashable, Sendable {
     /// The sender says nothing about its topology.
     public static let none = TopologyHint(revision: 0, hash: 0)
 
-    /// Creates a hint. Hints matter only to owners that replicate a topology; others keep ``none``.
+    /// Creates a hint. A user of the gossip protocol that has no topology to replicate uses
+    /// ``none`` instead.
     public init(revision: Revision, hash: UInt64) {
         self.revision = revision
         self.hash = hash
@@ -31,15 +32,17 @@ public struct GossipPacket: Hashable, Sendable {
         /// Sent by a helper that has pinged the target and has no answer yet. It shows the prober
         /// that the helper itself is reachable.
         case nack(sequence: UInt64)
-        /// Nothing but rumors.
+        /// A packet that only carries rumors, and needs no answer.
         case gossip
     }
 
     /// The node that sent this datagram; for a relayed ack, the helper.
     public var sender: NodeID
-    /// The sender's process. A later one than the receiver knows shows a restart.
+    /// Identifies the sender's process. A higher value than the receiver knows shows that the
+    /// sender has restarted.
     public var boot: Boot
-    /// The sender's topology hint; see ``GossipCore/setTopologyHint(_:at:)``.
+    /// The revision and hash of the sender's topology, from which the receiver sees whether it is
+    /// behind; see ``GossipCore/setTopologyHint(_:at:)``.
     public var topologyHint: TopologyHint
     /// The probe message. The receiver handles it after the rumors.
     public var body: Body

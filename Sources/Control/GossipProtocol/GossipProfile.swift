@@ -3,7 +3,8 @@
 public enum GossipProfile: String, CaseIterable, Sendable {
     /// One data centre: round trips of up to some 20 ms. The default.
     case lan
-    /// Regions apart: round trips of up to some 150 ms, now and then a second without any.
+    /// Nodes in different regions: round trips of up to about 150 ms, and occasional outages of a
+    /// second.
     case wan
     /// One machine, as in tests and on a developer's desk: no packet is lost on the way.
     case local

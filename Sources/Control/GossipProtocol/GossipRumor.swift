@@ -2,13 +2,14 @@ public import EmberCluster
 
 /// One statement about one member, passed from node to node until enough have heard it.
 public struct GossipRumor: Hashable, Sendable {
-    /// The content of a rumor. Its cases rank as ``MemberHealth`` does.
+    /// What a rumor says about its member. For the same incarnation, a later case overrides an
+    /// earlier one.
     public enum Claim: Hashable, Sendable {
         /// The subject is alive at this address, according to itself or to a node that has just
         /// heard from it.
         case alive(NodeAddress)
-        /// `accuser` probed the subject in vain. Accusers are counted, so each is a rumor of its
-        /// own.
+        /// The subject did not answer a probe by `accuser`. Each accuser starts a separate rumor,
+        /// because receivers count them.
         case suspect(accuser: NodeID)
         /// The suspicion has timed out on the node `accuser`.
         case dead(accuser: NodeID)
@@ -45,7 +46,8 @@ public struct GossipRumor: Hashable, Sendable {
         }
     }
 
-    /// Its position in the order of all statements about the subject.
+    /// The rumor's version, which decides whether it is newer than another statement about the same
+    /// member.
     public var standing: MemberStanding {
         MemberStanding(boot: boot, incarnation: incarnation, health: health)
     }

@@ -8,18 +8,19 @@ public struct GossipSettings: Hashable, Sendable {
     /// detection, more packets (each probe costs two). Higher: all suspicion times grow with it.
     public var probeInterval: Duration = .milliseconds(200)
 
-    /// How long to wait for a direct ack before asking helpers. Default 80 ms; should exceed four
-    /// times the 99th percentile of the round trip. Lower: helpers are asked for nothing. Higher:
-    /// less of the interval is left to them.
+    /// How long to wait for the answer to a direct ping before asking other members to ping the
+    /// target. Default 80 ms; should exceed four times the 99th percentile of the round trip.
+    /// Lower: they are asked needlessly. Higher: less of the probe interval is left to them.
     public var probeTimeout: Duration = .milliseconds(80)
 
-    /// Helpers asked after a direct probe failed. Default 3. Lower: lost datagrams become
-    /// suspicions. Higher: more packets when a node is really gone.
+    /// How many other members are asked to ping a target that has not answered a direct ping.
+    /// Default 3. Lower: lost datagrams become suspicions. Higher: more packets when a node is
+    /// really gone.
     public var indirectProbeCount = 3
 
-    /// Whether to ask for a ping over a stream beside the helpers, which distinguishes a node
-    /// without UDP from a dead one. Default true; costs one short connection per failed direct
-    /// probe.
+    /// Whether a member that misses a direct ping is also pinged over TCP, which distinguishes a
+    /// node whose UDP is blocked from a dead one. Default true; costs one short connection per
+    /// missed ping.
     public var usesStreamPing = true
 
     /// A suspicion lasts at least this many probe intervals times `max(1, log10 n)`. Default 4,
@@ -38,13 +39,15 @@ public struct GossipSettings: Hashable, Sendable {
     /// two seconds gets a node declared dead. Higher: deaths are detected later.
     public var stallTolerance: Duration = .milliseconds(2_400)
 
-    /// Whether Lifeguard and what we add to it are on: local health, late ticks, dynamic suspicion,
-    /// stall tolerance, buddy messages, nacks. Default true. Off, this is SWIM as first published,
-    /// for comparison.
+    /// Whether the Lifeguard extensions of SWIM are on, which keep a slow node from falsely
+    /// accusing others or being declared dead. They comprise the local health score, nacks,
+    /// suspicions that shorten with confirmations, notifying the suspect first, and our own
+    /// handling of stalls. Default true. False gives plain SWIM, for comparison.
     public var usesLifeguard = true
 
-    /// The local health score stays below this. Default 8, so a sick node probes up to eight times
-    /// more slowly. At 1 Lifeguard's local health awareness is off.
+    /// The exclusive upper bound of the local health score, which slows the probes of a node that
+    /// seems unhealthy itself. Default 8, so such a node probes up to eight times more slowly. 1
+    /// turns this off.
     public var healthScoreLimit = 8
 
     /// Time between two rounds of gossip, while there is news. Default 100 ms. Lower: faster
@@ -59,8 +62,8 @@ public struct GossipSettings: Hashable, Sendable {
     /// short partition heals only by reconnects. Higher: more packets to nodes that are gone.
     public var gossipToDeadDuration: Duration = .seconds(30)
 
-    /// A rumor is sent this many times `ceil(log10(n + 1))` by each node. Default 4. Lower: rumors
-    /// miss nodes under loss. Higher: more bytes per change.
+    /// Each node sends a rumor `retransmitMultiplier * ceil(log10(n + 1))` times, for n members.
+    /// Default 4. Lower: rumors miss nodes when packets are lost. Higher: more bytes per change.
     public var retransmitMultiplier = 4
 
     /// Time between two push/pull exchanges up to 32 members; grows with log2 n above. Default 30
@@ -68,8 +71,9 @@ public struct GossipSettings: Hashable, Sendable {
     /// exchange).
     public var syncInterval: Duration = .seconds(30)
 
-    /// How long to wait for the reply to the first push/pull before asking others. Default 2 s.
-    /// Lower: load on slow peers. Higher: a joiner stays ignorant longer when it asked a dead node.
+    /// How long a new node waits for the reply to its first full state exchange before it asks
+    /// another member. Default 2 s. Lower: more load on slow peers. Higher: a node that has asked a
+    /// dead member learns the cluster's state later.
     public var syncTimeout: Duration = .seconds(2)
 
     /// Time between two attempts to reach a dead member. Default 2 s. In each round a node tries

@@ -1,6 +1,6 @@
 public import EmberCluster
 
-/// One message of a push/pull, sent over a stream.
+/// One message of a push/pull, in which two nodes compare their full member states over TCP.
 ///
 /// Rumors can miss a node when datagrams are lost; a periodic exchange repairs that and merges the
 /// halves of a healed partition. It begins with digests, and goes on only where they differ:
@@ -15,7 +15,8 @@ public struct GossipSync: Hashable, Sendable {
         /// Begins the exchange with a digest of the sender's beliefs about all members, including
         /// itself.
         case digest(MembershipDigest)
-        /// The sender's beliefs in these buckets, and its request for the receiver's.
+        /// Carries the sender's member records for the hash buckets whose digests differ, and asks
+        /// for the receiver's records of the same buckets.
         case request(MembershipDigest.Buckets, [Record])
         /// Ends the exchange. Empty if the digests were equal.
         case reply([Record])
@@ -27,8 +28,8 @@ public struct GossipSync: Hashable, Sendable {
         public var id: NodeID
         /// The address that the member announced, or else the listed one.
         public var address: NodeAddress
-        /// The member's boot, incarnation and health. The receiver takes *dead* only as an
-        /// accusation, so that the member can refute it.
+        /// The member's process, incarnation number and health. The receiver treats *dead* only as
+        /// *suspect*, so that the member can refute it.
         public var standing: MemberStanding
 
         /// Creates a record, for the decoder of a transport.
@@ -41,12 +42,13 @@ public struct GossipSync: Hashable, Sendable {
 
     /// The node that sent this message. The answer, if one is due, goes to that node.
     public var sender: NodeID
-    /// The sender's process.
+    /// Identifies the sender's process. It increases with each restart.
     public var boot: Boot
-    /// The sender's topology hint; see ``GossipCore/setTopologyHint(_:at:)``.
+    /// The revision and hash of the sender's topology, from which the receiver sees whether it is
+    /// behind; see ``GossipCore/setTopologyHint(_:at:)``.
     public var topologyHint: TopologyHint
-    /// The step of the exchange. Its size grows with the number of members that differ, so it needs
-    /// a stream.
+    /// The step of the exchange, with its data. Its size grows with the number of members that
+    /// differ, so it may not fit into a datagram.
     public var body: Body
 
     /// Creates a message, for the decoder of a transport.

@@ -10,8 +10,8 @@ struct GossipTiming: Sendable {
     /// When a helper without an answer from the target sends its nack: at 80 % of the probe
     /// timeout, so that the nack arrives while the prober still waits (Lifeguard, section IV-A).
     let nackDelay: Int64
-    /// How long a helper remembers an indirect probe. A healthy prober has ended the probe long
-    /// before that.
+    /// How long a node remembers a ping that it has sent on behalf of another node, in order to
+    /// forward the ack. A healthy requester has ended its probe long before that.
     let relayDuration: Int64
 
     init(_ settings: GossipSettings) {

@@ -1,7 +1,7 @@
 /// How often a member has contradicted accusations since its process started.
 ///
-/// Only the subject raises it (SWIM, 4.2), so a statement with a higher incarnation is always
-/// newer. It restarts at zero with every boot epoch.
+/// Only the member itself raises it (SWIM, 4.2), so a statement with a higher incarnation is always
+/// newer. It begins at zero whenever the process restarts.
 public struct Incarnation: Hashable, Comparable, Sendable {
     /// The raw number. Only its order has a meaning.
     public let value: UInt64

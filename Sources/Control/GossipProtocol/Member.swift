@@ -5,7 +5,7 @@ public import EmberCluster
 struct MemberRecord: Sendable {
     var boot: Boot = 0
     var incarnation = Incarnation.zero
-    /// Since when it has this health in this boot.
+    /// When the member last changed its health or restarted, as seen by this node.
     var since: Instant
     private var heardAt = Self.never
     /// The smoothed round-trip time, in units of 100 ns; 0 if none was measured.
@@ -13,7 +13,7 @@ struct MemberRecord: Sendable {
     var health = MemberHealth.alive
     /// The path by which the member has last answered a probe.
     var reachedBy: ProbePath?
-    /// Whether it has announced its address in this boot.
+    /// Whether the member has announced its address since it last started.
     var hasSaidAddress = false
 
     private static let never = Instant(nanoseconds: .min)
@@ -32,7 +32,7 @@ struct MemberRecord: Sendable {
         }
     }
 
-    /// When a packet of its own last came in.
+    /// When a packet last arrived directly from the member; nil if never.
     var lastHeardAt: Instant? {
         get { heardAt == Self.never ? nil : heardAt }
         set { heardAt = newValue ?? Self.never }
@@ -61,7 +61,7 @@ public enum ProbePath: UInt8, Hashable, Sendable, CaseIterable {
     case stream
 }
 
-/// A node's belief about one member, for readers.
+/// What this node's failure detector knows about one other member.
 public struct MemberReport: Identifiable, Hashable, Sendable {
     /// The member that the report is about; never the reporting node itself.
     public let id: NodeID
@@ -69,11 +69,12 @@ public struct MemberReport: Identifiable, Hashable, Sendable {
     public var health: MemberHealth
     /// The member's newest known process; 0 until the member has been heard of.
     public var boot: Boot
-    /// The highest incarnation heard in this boot.
+    /// The highest incarnation number heard from the member's current process. The member raises it
+    /// to refute a suspicion.
     public var incarnation: Incarnation
-    /// Since when it has this health in this boot.
+    /// When the member last changed its health or restarted, as seen by this node.
     public var since: Instant
-    /// When a packet of its own last came in; nil if never.
+    /// When a packet last arrived directly from the member; nil if never.
     public var lastHeardAt: Instant?
     /// The smoothed round-trip time of the probes that it answered directly; nil if there were
     /// none.
@@ -88,11 +89,13 @@ public struct MemberReport: Identifiable, Hashable, Sendable {
     /// When it will be declared dead here; nil unless suspect.
     public var suspicionDeadline: Instant?
 
-    /// Whether the member's own ``GossipCore/deathNotice`` has arrived. Any other death is only a
-    /// suspicion that ran out.
+    /// Whether the member's process is known to have crashed, because its watchdog has sent its
+    /// ``GossipCore/deathNotice``. Any other dead member has merely stopped answering, and may
+    /// still run.
     public var hasDied: Bool { health == .dead && accusers == [id] }
 
-    /// Whether the member's process has ended for sure: it has said goodbye, or it has died.
+    /// Whether the member's process is known to have ended: it has announced its shutdown, or its
+    /// watchdog has reported its crash.
     public var hasEnded: Bool { health == .left || hasDied }
 
     /// Creates a report. The defaults describe a member that is listed but has not been heard of

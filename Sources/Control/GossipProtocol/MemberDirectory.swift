@@ -1,6 +1,6 @@
 package import EmberCluster
 
-/// The members and their addresses by the log, ordered by id.
+/// The members and their addresses as the Raft log lists them, ordered by id.
 ///
 /// Never changed once made, so that copies share their storage: in a simulation of 10,000 nodes
 /// each holds the same one.
@@ -32,7 +32,7 @@ package struct MemberDirectory: Hashable, Sendable {
 
     package var count: Int { ids.count }
 
-    /// Where in the order the id stands; nil if it is not listed.
+    /// The index of the id in ``ids``; nil if it is not listed.
     func position(of id: NodeID) -> Int? {
         let position = ids.partitioningIndex { $0 >= id }
         return position < ids.count && ids[position] == id ? position : nil

@@ -19,7 +19,8 @@ public enum MemberHealth: UInt8, Hashable, Comparable, Sendable, CaseIterable {
     /// It has announced that it leaves, so it is neither probed nor reconnected to.
     case left = 3
 
-    /// Whether the member still takes part: it is probed, and counts as somebody who could accuse.
+    /// Whether the member is alive or only suspect. Such members are probed, and are expected to
+    /// confirm suspicions of others.
     public var isPresent: Bool { self == .alive || self == .suspect }
 
     /// The order of precedence: alive, suspect, dead, left.
@@ -28,19 +29,22 @@ public enum MemberHealth: UInt8, Hashable, Comparable, Sendable, CaseIterable {
     }
 }
 
-/// How fresh a statement about a member is: compared by boot epoch, then incarnation, then health.
+/// The version of a statement about a member, which decides which of two statements is newer.
+/// Versions are compared by boot epoch (the member's restart counter), then incarnation, then
+/// health.
 ///
 /// The boot epoch stands first so that a restart supersedes at once whatever was said about the
 /// previous process, without a round trip of refutation. Boot epoch 0 means *not heard of yet*.
 public struct MemberStanding: Hashable, Comparable, Sendable {
-    /// The member's process. It is compared first.
+    /// Identifies the member's process, and increases with each restart. It is compared first.
     public var boot: Boot
-    /// The member's incarnation. It is compared if the boots are equal.
+    /// The number that the member raises to refute a suspicion. It is compared between statements
+    /// about the same process.
     public var incarnation: Incarnation
     /// The member's health. It decides between statements about the same incarnation.
     public var health: MemberHealth
 
-    /// Creates a standing, for the decoder of a transport.
+    /// Creates a value from its fields, for example when a packet is decoded.
     public init(boot: Boot, incarnation: Incarnation, health: MemberHealth) {
         self.boot = boot
         self.incarnation = incarnation
@@ -54,7 +58,7 @@ public struct MemberStanding: Hashable, Comparable, Sendable {
         return left.health < right.health
     }
 
-    /// Whether both speak of the same boot and incarnation, whatever they say of its health.
+    /// Whether both are about the same process and incarnation, whatever they say of its health.
     func concernsSameIncarnation(as other: MemberStanding) -> Bool {
         boot == other.boot && incarnation == other.incarnation
     }

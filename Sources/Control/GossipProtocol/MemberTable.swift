@@ -64,7 +64,8 @@ struct MemberTable: Sendable {
 
     func listedAddress(at position: Int) -> NodeAddress { directory.addresses[position] }
 
-    /// The address that it announced in this boot; nil if it has not said so.
+    /// The address that the member has announced since it last started; nil if it has not announced
+    /// one.
     func heardAddress(at position: Int) -> NodeAddress? {
         guard records[position].hasSaidAddress else { return nil }
         return elsewhere[id(at: position)]?.address ?? listedAddress(at: position)
@@ -90,7 +91,8 @@ struct MemberTable: Sendable {
         records[position].noteRoundTrip(nanoseconds: nanoseconds)
     }
 
-    /// Sets a member's standing, and keeps the counts and the digest up to date.
+    /// Sets a member's process, incarnation and health, and keeps the counts and the digest up to
+    /// date.
     ///
     /// - Parameter since: When its health or boot has changed; nil keeps the earlier time.
     mutating func set(

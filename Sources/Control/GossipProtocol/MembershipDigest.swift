@@ -1,7 +1,8 @@
 import EmberCluster
 
-/// A node's beliefs about all members, in 32 words. Each word is the sum of the hashes of the
-/// standings that fall into its bucket, so that a change costs one subtraction and one addition.
+/// A 256-byte checksum of a node's view of all members. The members are hashed into 32 buckets, and
+/// each bucket holds the sum of the hashes of its members' states, so that a change costs one
+/// subtraction and one addition.
 ///
 /// Two nodes that agree exchange 256 bytes instead of everything they know, and two that differ in
 /// a few members exchange the buckets of those.
@@ -20,8 +21,8 @@ public struct MembershipDigest: Hashable, Sendable {
         words = [UInt64](repeating: 0, count: Self.bucketCount)
     }
 
-    /// For the decoder of a transport. It must pass exactly ``bucketCount`` words, or the process
-    /// ends.
+    /// Creates a digest from decoded words. There must be exactly ``bucketCount`` of them, or the
+    /// process ends.
     public init(words: [UInt64]) {
         precondition(words.count == Self.bucketCount, "\(words.count) words in a digest")
         self.words = words
@@ -52,8 +53,8 @@ public struct MembershipDigest: Hashable, Sendable {
             Self.hash(of: standing, isAddressKnown, seed: hash)
     }
 
-    /// The hash of one member's standing. It is 0 for a member that has not been heard of, because
-    /// there is no record of it to exchange.
+    /// The hash of one member's process, incarnation and health. It is 0 for a member that has not
+    /// been heard of, because there is no record of it to exchange.
     private static func hash(
         of standing: MemberStanding, _ isAddressKnown: Bool, seed: UInt64
     ) -> UInt64 {

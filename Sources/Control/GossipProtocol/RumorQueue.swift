@@ -1,10 +1,10 @@
 import EmberCluster
 
-/// Rumors on their way out, each sent a limited number of times (SWIM, 4.1).
+/// The queue of rumors to send. Each is sent a limited number of times (SWIM, 4.1).
 ///
-/// The key is (subject, accuser): a second, independent suspicion must not displace the first,
-/// since accusers are counted. Invariant: entries are ordered least sent first, newest first among
-/// equals.
+/// The queue keeps one rumor for each pair of subject and accuser, because receivers count the
+/// accusers, so one node's suspicion must not replace another's. Entries are ordered least sent
+/// first, and newest first among equals.
 struct RumorQueue: Sendable {
     private struct Entry: Sendable {
         let rumor: GossipRumor

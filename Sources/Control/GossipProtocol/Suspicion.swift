@@ -44,7 +44,8 @@ struct Suspicion: Identifiable, Sendable {
         deadline = now.advanced(by: timeout)
     }
 
-    /// How long it lasts from its start, as confirmed so far.
+    /// The time from the start of the suspicion until the member is declared dead, given the
+    /// confirmations so far.
     var timeout: Duration {
         GossipFormulae.suspicionTimeout(
             minimum: minimum, maximum: maximum, confirmations: confirmations,

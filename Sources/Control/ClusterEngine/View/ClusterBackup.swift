@@ -11,7 +11,7 @@ package struct ClusterBackup: Hashable, Sendable {
     /// CRC32C of ``bytes``.
     package let checksum: UInt32
 
-    /// Makes a backup of a view's state, without the audit and the idempotency keys.
+    /// Makes a backup of the state, leaving out the audit log and the idempotency keys.
     package init(_ state: ClusterState) {
         cluster = state.id
         revision = state.revision
@@ -60,7 +60,8 @@ package struct ClusterBackup: Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// The state without the audit and the idempotency keys.
+    /// A copy of the state without its records of past requests: the audit log and the idempotency
+    /// keys.
     package var withoutRequests: ClusterState {
         var state = self
         state.audit = AuditLog()

@@ -8,7 +8,8 @@ extension ClusterEngine {
     /// This node's identity. It changes when the node joins another cluster, is removed, or is
     /// readmitted.
     package var identity: NodeIdentity { local.identity }
-    /// This process. A readmission gives it a later boot.
+    /// Identifies this run of the node's process. It is replaced by a later value when the node is
+    /// readmitted to the Raft group.
     package var boot: Boot { local.boot }
     /// The address that this node announces.
     package var address: NodeAddress { local.address }

@@ -44,8 +44,8 @@ extension ClusterEngine {
     }
 
     /// The instant by which the leader steps down unless a quorum answers again: two election
-    /// timeouts after the quorum's last answers. One interval of the periodic tasks is added,
-    /// because a view may show these answers that late.
+    /// timeouts after the quorum's last answers. One interval of the engine's idle timer is added,
+    /// because the published view may lag behind newer answers by that much.
     private func quorumDeadline(after contact: Instant) -> Instant {
         // The only voter needs no answer.
         contact == .distantFuture

@@ -1,8 +1,8 @@
 package import EmberCluster
 
-/// Whether a node can answer questions about a cluster. A node that cannot is a cluster of its own,
-/// or has an incomplete state. Its lists would be empty, although the true answer is "I do not
-/// know".
+/// Whether a node is a full member of a cluster, and so can answer questions about it. Any other
+/// node refuses such questions, because it would return empty lists where the true answer is "I do
+/// not know".
 package enum Membership: Hashable, Sendable {
     case member
     /// It has `--founders`, and has not joined their cluster yet.
