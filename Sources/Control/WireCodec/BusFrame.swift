@@ -1,6 +1,7 @@
 package import EmberCluster
 
-// One message on a bus connection (TCP). Numbers are little-endian.
+// The byte layout of a frame, which holds one message on a TCP connection of the cluster bus.
+// Numbers are little-endian.
 //
 //   offset  bytes
 //        0      4  "EMBR"
@@ -34,14 +35,15 @@ package enum FrameKind: UInt8, CaseIterable, Sendable {
     // 0x90...0x9F
     /// Data between the two ends of a slot migration.
     case migration = 0x90
-    /// Single keys between the two ends of open slots.
+    /// Keys that `MIGRATE` moves one by one from one shard to another.
     case keys = 0x91
 
     // 0xA0...0xAF
     /// Topics and messages of Pub/Sub.
     case pubSub = 0xA0
 
-    /// Whether the stream is handed to the data plane after a frame of this kind.
+    /// Whether a frame of this kind switches the connection from bus messages to bulk data, such as
+    /// replication.
     package var carriesData: Bool { self != .message && self != .join }
 
     /// Whether the other side may belong to another cluster.
@@ -53,7 +55,8 @@ package enum FrameKind: UInt8, CaseIterable, Sendable {
         (0x30...0x3F).contains(number)
     }
 
-    /// The largest payload. A join brings one node and its slots along.
+    /// The largest payload that a frame of this kind may have. The limit for a join leaves room for
+    /// one node and its slots.
     package var payloadByteLimit: Int {
         switch self {
         case .join: 1 << 20
@@ -69,7 +72,8 @@ package struct BusFrame: Hashable, Sendable {
 
     /// The number of the frame's kind as received, even if this version does not know it.
     package let kindNumber: UInt8
-    /// The sender's cluster. It differs from ours only if the kind crosses clusters.
+    /// The sender's cluster. It differs from ours only for kinds of frames that may pass between
+    /// clusters, such as a join.
     package let cluster: ClusterID
     package let payload: [UInt8]
 
@@ -82,7 +86,7 @@ package struct BusFrame: Hashable, Sendable {
         self.payload = payload
     }
 
-    /// The frame's bytes, with the payload written straight into them.
+    /// Encodes a frame. The payload is written straight into the frame's buffer.
     ///
     /// - Returns: Nil when the payload exceeds the kind's limit: the receiver would refuse it.
     package static func bytes(

@@ -1,6 +1,8 @@
 import EmberCluster
 import RaftConsensus
 
+// The byte layout of the messages that nodes exchange on the cluster bus.
+//
 // BusMessage := kind u8, body. Kinds are the case order below; a new kind takes the next number. A
 // node that does not know a kind skips the message. A new field of a message stands at its very
 // end, which older nodes do not read.
@@ -62,7 +64,8 @@ extension BusMessage: WireCodable {
         return message
     }
 
-    /// Reads a message that contains no other, so that no input can nest deeply.
+    /// Decodes any message but a relayed one, which wraps another message. So hostile input cannot
+    /// nest messages deeply.
     private init(kind: UInt8, from reader: inout WireReader) throws(WireError) {
         switch kind {
         case 0: self = .hello(try reader.value())

@@ -17,26 +17,31 @@ package enum BusMessage: Equatable, Sendable {
     /// Checks over TCP whether the receiver is alive, after datagrams went unanswered.
     case streamPing(UInt64)
     case streamPong(UInt64)
-    /// The receiver was removed from the sender's cluster, if it was admitted before this revision.
+    /// Notifies the receiver that it was removed from the cluster at this revision. It does not
+    /// apply if the receiver has joined again since.
     case removed(Revision)
     /// Asks the receiver to pass a message on, because the sender's link to that member is cut.
     indirect case relay(BusMessage, to: NodeAddress)
-    /// The sender passes on what it has received in a ``relay(_:to:)`` from this process.
+    /// A message that the sender forwards on behalf of the node `from`, which asked for that with
+    /// ``relay(_:to:)``.
     indirect case relayed(BusMessage, from: PeerIdentity)
 }
 
-/// The node at the other end of a stream.
+/// Identifies the node at the other end of a bus connection.
 package struct PeerIdentity: Hashable, Sendable {
     package let node: NodeID
     package let cluster: ClusterID
     package let boot: Boot
     /// The address on which the node listens. Replies are sent there.
     package let address: NodeAddress
-    /// Number of the highest ``FeatureLevel`` that its binary knows.
+    /// The highest ``FeatureLevel`` (version of the cluster's formats) that the node's binary
+    /// supports.
     package var level: Int
-    /// How long its shard waits for members that may have more data.
+    /// The node's setting for how long a shard that has restarted waits for absent members, which
+    /// may have newer data.
     package var restartWait = Duration.zero
-    /// The history of the cluster's log that its state belongs to.
+    /// The history of the Raft log that the node follows. Each recovery of a lost quorum begins a
+    /// new one.
     package var timeline = Timeline.original
 
     /// The upper limit of ``restartWait`` in milliseconds: one day.
@@ -58,9 +63,10 @@ package struct PeerIdentity: Hashable, Sendable {
 package enum BusRequest: Equatable, Sendable {
     /// "Who are you?", between nodes of different clusters, as the first step of a join.
     case introduce(Introduction)
-    /// Requests admission to this cluster. The sender is sealed for it.
+    /// Requests admission to the given cluster. The sender has already stopped serving in its own
+    /// cluster in order to join.
     case join(NodeAdmission, into: ClusterID)
-    /// A change handed on to the leader.
+    /// Forwards a change to the leader, which appends it to the Raft log.
     case propose(ClusterCommand)
     /// Asks the leader which index the sender must have applied before a read is linearizable.
     case readIndex
@@ -71,20 +77,22 @@ package enum BusRequest: Equatable, Sendable {
     case topology(TopologyRequest)
     /// Asks the leader to transfer leadership to this node, or to the best candidate if nil.
     case transfer(to: NodeID?)
-    /// Asks whether another process of this node is alive, besides this boot. It is repeated until
-    /// the answer is certain.
+    /// Asks whether a process other than the given one runs with this node's ID, as happens when a
+    /// disk was copied. It is repeated until the answer is certain.
     case findClone(of: NodeID, Boot)
-    /// The leader of this term chooses a shard's next primary, and asks its members to quiesce.
+    /// Asks a member of a shard to pause and report its replication offset, so that the leader of
+    /// this term can choose the next primary.
     case quiesce(QuiesceRequest, Term)
-    /// Ends the pause of a shard's members. If this is lost, they resume after 2 s.
+    /// Ends the pause of a shard's members after a failover. If this is lost, they resume after 2
+    /// s.
     case resume(ShardID, Term)
     /// A question to the primary of a shard.
     case query(PrimaryQuestion)
-    /// "Apply the log up to here, and say when your clients see it." It is sent once; without an
-    /// answer the receiver counts as lagging.
+    /// Asks the receiver to reply once it has applied the Raft log up to this revision, and its
+    /// clients see the result. It is sent once; without an answer the receiver counts as lagging.
     case catchUp(Revision)
-    /// A request that only the receiver's service can answer. It is sent once: if it is lost, the
-    /// caller gets an error that it may retry.
+    /// Forwards an API request that only the receiver can answer. It is sent once: if it is lost,
+    /// the caller gets an error that it may retry.
     case forward(ServiceRequest)
     /// Asks any node for its ``NodeReport``. It is sent once; if it is lost, the node counts as
     /// silent.
@@ -92,11 +100,12 @@ package enum BusRequest: Equatable, Sendable {
     /// Reports the sender's health to the leader, about once a second while the sender has a
     /// symptom or is listed as impaired. It gets no reply.
     case health(HealthReport)
-    /// Impairments that the leader cannot commit yet. It sends them about once a second, and gets
-    /// no reply.
+    /// Lists the unhealthy nodes that the leader has detected but cannot record in the Raft log
+    /// yet. The leader sends it about once a second, and gets no reply.
     case pendingImpairments([Impairment])
-    /// A node that has founders describes itself to one of them, and may ask to be enrolled in the
-    /// receiver's cluster. It repeats this as a poll.
+    /// Sent by a new node to the founders, the nodes that it was configured to form a cluster with.
+    /// It describes the sender, and may ask to join the receiver's cluster. The sender repeats it
+    /// as a poll.
     case formation(FormationStatus, joining: ClusterID?)
 }
 
@@ -104,7 +113,7 @@ package enum BusRequest: Equatable, Sendable {
 package enum BusReply: Equatable, Sendable {
     case introduced(Introduction)
     case joined(JoinAcceptance)
-    /// The result of the entry at `revision`.
+    /// The result of a proposed change, and the revision at which it was applied.
     case proposed(ApplyOutcome, at: Revision)
     case readIndex(Revision)
     /// Grants a lease of this length, counted from when it was requested.
@@ -115,7 +124,8 @@ package enum BusReply: Equatable, Sendable {
     /// The leader of this term has begun a transfer to the member. The caller must check whether
     /// that member becomes the leader.
     case handingOver(to: RaftID, from: Term)
-    /// The replying node has seen this later boot of the requesting node.
+    /// The requesting process is outdated: the replying node has seen this later process of the
+    /// same node.
     case superseded(by: Boot)
     case clone(CloneAnswer)
     /// The sender has cancelled the join with this nonce, so it does not become a member.
@@ -125,7 +135,8 @@ package enum BusReply: Equatable, Sendable {
     case caughtUp
     case forwarded(ServiceReply)
     case report(NodeReport)
-    /// The enrollment is nil if none was requested, or until the log has decided.
+    /// The replying node's progress in forming a cluster, and its answer to a request to join. That
+    /// answer is nil if none was requested, or until the Raft log has decided.
     case formation(FormationStatus, Enrollment?)
 }
 
@@ -144,7 +155,7 @@ package struct Introduction: Hashable, Sendable {
     /// Whether the cluster is admitting other nodes. Its log then holds unfinished jobs, which
     /// would be lost if it joined another cluster.
     package let isInviting: Bool
-    /// Some other members, in case the sender stops.
+    /// The addresses of some other members of the cluster, to contact if the sender stops.
     package let others: [NodeAddress]
     /// A hash of the cluster's users and tokens (``AccessState/credentialDigest``); 0 without
     /// users.
@@ -175,7 +186,7 @@ package struct Introduction: Hashable, Sendable {
     }
 }
 
-/// The admission is committed; the joiner becomes this member.
+/// The answer to a successful join. It says which member the joining node has become.
 package struct JoinAcceptance: Hashable, Sendable {
     /// The node that was admitted. It is named because another node may have its address by now.
     package let node: NodeID
@@ -201,21 +212,22 @@ package struct JoinAcceptance: Hashable, Sendable {
 package struct LeaseRequest: Hashable, Sendable {
     package let shard: ShardID
     package let epoch: ShardEpoch
-    /// The place of the process that requests the lease.
+    /// A hash of the requester's running kernel and data directory. Only one process can run with
+    /// both at a time, so an equal hash proves that the node's previous process has ended.
     package let place: BootPlace
-    /// The revision that its engine has applied.
+    /// The revision up to which the requesting primary has applied the Raft log.
     package let applied: Revision
-    /// The revision that all its I/O threads have seen. None of them serves slots that the shard
-    /// lost up to this revision. Never higher than ``applied``.
+    /// The revision that all client-serving threads of the primary have seen. None of them serves
+    /// slots that the shard lost up to this revision. Never higher than ``applied``.
     package let seen: Revision
-    /// The end of the shard's stream, which shows how far the replicas are behind; 0 without
+    /// The primary's replication offset, which shows how far the replicas are behind; 0 without
     /// replicas.
     package let offset: UInt64
     /// An outage of the primary that a new lease would not end, such as a full disk; nil if there
     /// is none.
     package let outage: Outage.Kind?
 
-    /// - Parameter seen: Nil for `applied`.
+    /// - Parameter seen: If nil, the value of `applied` is used.
     package init(
         shard: ShardID, epoch: ShardEpoch, place: BootPlace, applied: Revision,
         seen: Revision? = nil, offset: UInt64 = 0, outage: Outage.Kind? = nil
@@ -245,9 +257,9 @@ extension BusMessage {
         }
     }
 
-    /// Whether it may go through another member (see "A second route" in ClusterEngine/DESIGN.md).
-    /// Raft and gossip cope with a cut link by themselves, and a node that joins or may be a clone
-    /// must speak for itself.
+    /// Whether another node may forward this message when the direct connection is cut (see
+    /// "A second route" in ClusterEngine/DESIGN.md). Raft and gossip cope with that by themselves.
+    /// A node that is joining, or may be running on a copied disk, must be reached directly.
     package var isRelayable: Bool {
         switch self {
         case .request(_, .findClone), .reply(_, .clone): false

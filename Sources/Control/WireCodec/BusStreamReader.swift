@@ -1,7 +1,7 @@
 package import EmberCluster
 
 extension PeerIdentity {
-    /// The frame that a new stream of this node begins with.
+    /// The encoded `hello` frame, by which this node identifies itself on each new bus connection.
     package var greeting: [UInt8] {
         BusFrame.bytes(kind: .join, cluster: cluster, BusMessage.hello(self)) ?? []
     }
@@ -18,12 +18,12 @@ package struct BusStreamReader: Sendable {
         /// From here on the stream carries data of this kind. `greeting` is the payload of the
         /// frame that announced it.
         case data(FrameKind, greeting: [UInt8], from: PeerIdentity)
-        /// A message had an unknown part.
+        /// A message was skipped, because it contains something that only a later version knows.
         case skipped(WireError)
     }
 
     private var frames = BusFrameDecoder()
-    /// Number of the highest feature level that this node knows.
+    /// The highest feature level (version of the cluster's formats) that this node supports.
     private let level: Int
     /// The sender; nil until it has introduced itself.
     package private(set) var peer: PeerIdentity?

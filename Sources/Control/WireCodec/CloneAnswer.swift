@@ -1,9 +1,11 @@
 package import EmberCluster
 
+// The byte layout of the answer to whether a node is running twice, on a copy of its disk:
+//
 // CloneAnswer  u8: 0 unknown, 1 unsure, 2 alive: boot, address; 3 heard
 
-/// The answer to ``BusRequest/findClone(of:_:)``: what the member knows about another process of
-/// the node.
+/// The answer to ``BusRequest/findClone(of:_:)``: whether the replying member knows of a second
+/// process with the same node ID, such as one started on a copy of the node's disk.
 package enum CloneAnswer: Hashable, Sendable {
     /// The member knows no other process, and would know one if it existed.
     case unknown

@@ -1,7 +1,7 @@
 import EmberCluster
 
-// Kinds of commands from 32 on are followed by a record, so that a later version can add fields to
-// them. The kinds are:
+// The byte layouts of the Raft log's commands with kind numbers from 32 on. The number is followed
+// by a length-prefixed record, so that a later version can add fields:
 //   32 found         founder, address, feature level, and a lease length if it names one
 //   33 raise level   feature level, varint seen
 //   34 admit node    admission, varint level
@@ -30,7 +30,7 @@ import EmberCluster
 // The others are updates of jobs: `JobCodecs.swift`.
 
 extension ClusterCommand {
-    /// The kinds that are followed by a record.
+    /// Encodes a command whose kind number is 32 or higher, as that number and a record.
     func encodeRecord(into writer: inout WireWriter) {
         switch self {
         case .found(let founder, let address, let level, let lease):
@@ -101,7 +101,7 @@ extension ClusterCommand {
         }
     }
 
-    /// The kinds that are followed by a record.
+    /// Decodes the record of a command whose kind number is 32 or higher.
     init(kind: UInt8, from reader: inout WireReader) throws(WireError) {
         switch kind {
         case 32:

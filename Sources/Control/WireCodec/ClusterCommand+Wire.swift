@@ -1,12 +1,12 @@
 package import EmberCluster
 
-// ClusterCommand := kind u8, body: what the log keeps for ever, so a kind's layout never changes;
-// a new layout is a new kind.
-// Kinds from 32 on stand in `ClusterCommand+Records.swift`.
+// The byte layout of the commands in the Raft log: a kind number (u8), then the body. Logs are kept
+// across upgrades, so the layout of a kind never changes, and a new layout gets a new number. Kinds
+// from 32 on are in `ClusterCommand+Records.swift`.
 
 /// The byte limit of a text in a command, such as a phase, key, name or message.
 let commandTextLimit = 4_096
-/// The most assignments in a command: one for each of the 16,384 slots.
+/// The most slot assignments in a command: one for each of the 16,384 slots.
 private let assignmentLimit = HashSlot.count
 
 extension ClusterCommand: WireCodable {
@@ -70,8 +70,8 @@ extension ClusterCommand: WireCodable {
         }
     }
 
-    /// Decodes a command. One above the reader's feature level is refused as an unknown kind, as an
-    /// older binary would refuse it.
+    /// Decodes a command. If it needs a newer feature level (format version) than the reader has,
+    /// it is refused as an unknown kind, as an older binary would refuse it.
     package init(from reader: inout WireReader) throws(WireError) {
         let start = reader.offset
         let kind = try reader.uint8("command kind")
@@ -132,7 +132,8 @@ extension ClusterCommand: WireCodable {
 }
 
 extension WireReader {
-    /// A command inside another one. Its kind is checked first, so the nesting is bounded.
+    /// Reads a command that is wrapped in another one. Its kind is checked first, so that hostile
+    /// input cannot nest commands without limit.
     mutating func change(
         except kinds: [UInt8], _ fault: String
     ) throws(WireError) -> ClusterCommand {
@@ -172,6 +173,8 @@ extension ProposalStamp: WireCodable {
     }
 }
 
+// The byte layout of a request's condition that an object is still at one of the given revisions:
+//
 // Precondition := cluster, revisions, then 0 for the topology, 1 node, 2 shard, 3 job, 4 user,
 // 5 token, 6 library or 7 for the spec.
 extension Precondition: WireCodable {

@@ -1,5 +1,7 @@
 package import EmberCluster
 
+// The byte layout of the cluster's errors.
+//
 // ClusterError := kind u8, body. It crosses the bus in refusals and stays in the log in failed
 // jobs.
 

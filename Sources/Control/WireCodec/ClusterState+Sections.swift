@@ -1,6 +1,6 @@
 @_spi(Mutants) import EmberCluster
 
-// The form of a state.
+// The byte layout of the cluster state, as a Raft snapshot stores it.
 //
 // Format 6 := format u8, feature level, sections. A section is a tag u8 and a record. Sections 1 to
 // 9 are always there, in this order; lists in them are lists of records, so each record can get
@@ -80,7 +80,7 @@ struct OptionalSections {
         sections.append((tag, body))
     }
 
-    /// Adds nothing for an empty table.
+    /// Adds a section that holds the table, unless the table is empty.
     mutating func add(_ tag: UInt8, table: some Collection<some WireCodable>) {
         if !table.isEmpty { add(tag) { $0.records(table) } }
     }
@@ -191,7 +191,7 @@ extension ClusterState {
         }
     }
 
-    /// Reads what follows the format.
+    /// Decodes the sections of a snapshot, after its format number has been read.
     static func sections(from reader: inout WireReader) throws(WireError) -> ClusterState {
         let level: FeatureLevel = try reader.value()
         guard level >= .oldest else {
@@ -351,7 +351,8 @@ extension WireReader {
         }
     }
 
-    /// A section that is one table, and is missing when that is empty.
+    /// Reads a snapshot section that holds a single table. A writer omits the section if the table
+    /// is empty.
     mutating func tableSection<Row: WireCodable>(
         _ field: StaticString, limit: Int
     ) throws(WireError) -> OrderedTable<Row> {

@@ -6,8 +6,8 @@ package import EmberCluster
 // carries a second hash, of the topology alone, which changes only with the revision.
 
 extension ClusterState: WireCodable {
-    /// The format number, which is the first byte of a snapshot. Snapshots of a lower format have
-    /// the level ``FeatureLevel/unnamed``.
+    /// The format number, which is the first byte of a snapshot. Snapshots of a lower format do not
+    /// store a feature level, and count as ``FeatureLevel/unnamed``.
     package static let format: UInt8 = 6
 
     package func encode(into writer: inout WireWriter) { encodeSections(into: &writer) }
@@ -33,16 +33,16 @@ extension ClusterState: WireCodable {
         }
     }
 
-    /// 64 bits of FNV-1a over the encoded state without processes and sessions: equal revisions
-    /// must have equal hashes everywhere.
+    /// A 64-bit FNV-1a hash of the encoded state, by which nodes check that their states agree. It
+    /// leaves out the tables of node processes and of proposal sessions.
     package var hash64: UInt64 {
         var writer = WireWriter()
         encodeDecisions(into: &writer)
         return Self.hash(writer.bytes)
     }
 
-    /// Like ``hash64``, but of the topology alone. Jobs, quarantine and seal can change without a
-    /// new revision, so two nodes at the same revision may differ in them.
+    /// A hash of the topology alone, which is equal on all nodes at the same revision. ``hash64``
+    /// also covers parts such as jobs, which can change without a new revision.
     package var topologyHash64: UInt64 {
         var writer = WireWriter()
         encodeTopologySection(into: &writer)
@@ -76,8 +76,8 @@ extension WireReader {
         return nonces
     }
 
-    /// Blockers are written separately, because the log also contains jobs and their layout must
-    /// not change.
+    /// Reads the blockers of the jobs, and adds them to `jobs`. They are stored apart from the
+    /// jobs, because Raft entries also contain jobs, and that layout must not change.
     mutating func blockers(of jobs: inout [Job]) throws(WireError) {
         var last: JobID?
         for _ in 0..<(try count("obstructed jobs", limit: jobs.count, elementByteCountMin: 17)) {
@@ -94,15 +94,15 @@ extension WireReader {
         }
     }
 
-    /// Reads the sessions of the proposal table. The table drops sessions older than its window,
-    /// which limits their count.
+    /// Reads the sessions by which the cluster recognizes a repeated proposal. Their count is
+    /// limited, because old sessions are dropped.
     mutating func sessions() throws(WireError) -> [ProposalTable.Session] {
         try table(
             "sessions", limit: Int(ProposalTable.window + ProposalTable.sweepInterval))
     }
 
-    /// Reads runs of slots with their shards. They must be ascending, disjoint and maximal, as the
-    /// slot map produces them.
+    /// Reads ranges of slots, each with its shard. The ranges must be ascending, disjoint and as
+    /// long as possible, as the slot map produces them.
     mutating func slotRuns() throws(WireError) -> [(range: SlotRange, shard: ShardID)] {
         let start = offset
         let count = try count("slot runs", limit: HashSlot.count, elementByteCountMin: 24)
@@ -158,7 +158,8 @@ extension WireWriter {
         }
     }
 
-    /// Owners, former owners and generations, each as runs.
+    /// Writes three lists of slot ranges: with their owners, with their former owners, and with the
+    /// revisions at which they got their owners (generations).
     mutating func slots(_ slots: SlotMap, _ generations: SlotGenerations) {
         slotRuns(slots.runs)
         slotRuns(generations.formerOwners(besides: slots))

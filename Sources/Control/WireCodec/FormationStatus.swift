@@ -1,10 +1,13 @@
 package import EmberCluster
 
+// The byte layouts of the messages by which new nodes form a cluster:
+//
 // FormationStatus  stage u8, u64 digest, varint founders, varint replicas, bool is founder,
 //                  bool is closed by file, bool has leader, optional attempt, keyspace u8
 // Enrollment       0 granted, or 1 and an error
 
-/// Nodes and founders exchange this status while they form a cluster (see "Forming by itself" in
+/// A node's progress in forming a cluster without an operator. New nodes exchange it with the
+/// founders, the configured nodes that begin the cluster (see "Forming by itself" in
 /// ClusterEngine/DESIGN.md).
 package struct FormationStatus: Hashable, Sendable {
     package enum Stage: UInt8, Hashable, Sendable, CaseIterable {
@@ -12,8 +15,8 @@ package struct FormationStatus: Hashable, Sendable {
         case starting = 0
         /// The node is alone, and has neither slots nor users.
         case blank = 1
-        /// The node is blank, and every founder has promised to support its attempt to found the
-        /// cluster.
+        /// The node is still alone and empty, and every founding node has promised to support its
+        /// attempt to found the cluster.
         case decided = 2
         /// The node has found a cluster, and is joining it.
         case joining = 3
@@ -37,13 +40,13 @@ package struct FormationStatus: Hashable, Sendable {
     /// The length of the node's list of founders; 0 if it has none.
     package var founderCount = 0
     package var replicasPerShard = 0
-    /// The keyspace of the cluster that the node would found.
+    /// Whether the cluster that the node would found has hash slots or numbered databases.
     package var keyspace = KeyspaceKind.slots
     /// Whether the node is in its own list of founders.
     package var isFounder = false
-    /// See ``Introduction/isClosedByFile``.
+    /// Whether the node has a bootstrap token file, and so lets no anonymous client start a join.
     package var isClosedByFile = false
-    /// Whether its cluster can admit a node now.
+    /// Whether the node's cluster has a leader, and so can admit a node now.
     package var hasLeader = false
     /// The latest founding attempt that the node has promised to support. The promise is on its
     /// disk.

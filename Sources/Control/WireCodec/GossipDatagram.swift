@@ -20,7 +20,8 @@ public enum GossipDatagram {
     /// The byte offset of the checksum. The witness process writes the checksum of a death notice
     /// there.
     package static let checksumPosition = 26
-    /// The format version. No release may change it, for the same reason as that of ``BusFrame``.
+    /// The format version. No release may change it, because old and new nodes could not talk to
+    /// each other during a rolling upgrade.
     package static let version: UInt8 = 2
 
     /// Encodes a packet for the nodes of `cluster`.

@@ -4,9 +4,10 @@ package import EmberCluster
 /// the leader can choose the next primary.
 package struct QuiesceRequest: Hashable, Sendable {
     package let shard: ShardID
-    /// ``Shard/primarySince`` of the present primary.
+    /// Identifies the current primary, by the revision at which it became the primary
+    /// (``Shard/primarySince``).
     package let primarySince: Revision
-    /// A replica first takes the effects up to this offset, if it can.
+    /// The replication offset that a replica should catch up to before it pauses, if it can.
     package let target: UInt64?
 
     package init(shard: ShardID, primarySince: Revision, target: UInt64? = nil) {
@@ -16,12 +17,13 @@ package struct QuiesceRequest: Hashable, Sendable {
     }
 }
 
-/// How new the data of a replica is, by its own knowledge.
+/// A replica's own estimate of how recent its data is.
 package struct Freshness: Hashable, Sendable {
     /// The time since the replica last had everything that its primary had.
     package let ageMilliseconds: UInt64
-    /// A hash of the shard's slots, with the generations that their keys have in the replica's
-    /// store.
+    /// A hash of the shard's slots and, for each, the revision at which the shard got it (its
+    /// generation) according to the replica's data. It reveals a replica that has missed a
+    /// migration.
     package let generationDigest: UInt64
 
     package init(ageMilliseconds: UInt64, generationDigest: UInt64) {
@@ -30,31 +32,33 @@ package struct Freshness: Hashable, Sendable {
     }
 }
 
-/// How far the data of a member goes. It is quiesced from then on: a primary executes nothing for
-/// clients, and a replica takes nothing from its primary.
+/// A shard member's report to the leader, during a failover, of how much data it has. The member
+/// stays paused afterwards: a primary executes nothing for clients, and a replica takes nothing
+/// from its primary.
 package struct StreamReport: Hashable, Sendable {
-    /// The member's position in the stream; nil if it has no data of the shard.
+    /// The member's position in the replication stream; nil if it has no data of the shard.
     package let position: StreamPosition?
     /// Whether the member has finished its first full sync. A primary is always complete.
     package let isComplete: Bool
-    /// The last end of the primary's stream that the member knows.
+    /// The primary's replication offset, as this member last heard it.
     package let primaryOffset: UInt64
     /// Whether the data is from the member's disk only, so that others may have more.
     package let isRecovered: Bool
-    /// For data recovered from disk: the member's last process whose acknowledged effects are all
-    /// present. It is ``Boot/none`` if some may be missing.
+    /// If the data was loaded from disk: the latest earlier process of this node whose acknowledged
+    /// writes are all in it. It is ``Boot/none`` if some may be missing.
     package let keptBoot: Boot
     /// How recent a replica's data is; nil for a primary, and for a replica that has never caught
     /// up.
     package var freshness: Freshness?
 
-    /// Whether damage has cut the member's files. The position is that of what is left.
+    /// Whether the member's files were damaged, so that it could load only their beginning. The
+    /// position is that of the loaded part.
     package var isDamaged: Bool { isRecovered && !isComplete && position != nil }
 
     /// Whether the member keeps its keys on a disk, and has come back without them.
     package var lacksFiles: Bool { isRecovered && !isComplete && position == nil }
 
-    /// A member without any data.
+    /// The report of a member that has no data.
     package static let empty = StreamReport(position: nil, isComplete: false)
 
     package init(
@@ -73,7 +77,8 @@ package struct StreamReport: Hashable, Sendable {
 /// The answer of a member to a ``QuiesceRequest``.
 package struct QuiescedMember: Hashable, Sendable {
     package let request: QuiesceRequest
-    /// The place of the member's process.
+    /// A hash of the member's running kernel and data directory, which distinguishes a restart of
+    /// the node from a copy of it that runs elsewhere.
     package let place: BootPlace
     package let report: StreamReport
 
@@ -84,6 +89,8 @@ package struct QuiescedMember: Hashable, Sendable {
     }
 }
 
+// The byte layouts of the leader's request to pause for a failover, and of a member's answer:
+//
 // QuiesceRequest  shard, varint primary since, optional varint target
 // StreamReport   optional position, bool is complete, varint primary offset, bool is
 //                recovered; then, if they say something, 8 bytes kept boot, and behind it varint

@@ -6,6 +6,8 @@ package import RaftConsensus
 // "One Raft group" in ClusterEngine/DESIGN.md): it hears of a later revision, asks whoever has it
 // for the committed entries it lacks, and applies them with the function that everybody applies.
 //
+// The byte layouts of the messages:
+//
 // NodeStanding     optional leader, term, applied, hint
 // TopologyRequest  committed, last index, last term, optional StatePosition
 // StatePosition    index, varint offset
@@ -38,7 +40,8 @@ package struct TopologyRequest: Hashable, Sendable {
     /// The end of the requesting node's log. If the receiver has applied this very entry, their
     /// logs match up to it, and only later entries are sent.
     package let last: LogPosition
-    /// The next piece of a snapshot to send; nil unless the whole state is wanted.
+    /// The piece of a snapshot that the receiver should send next; nil unless the requesting node
+    /// wants a snapshot.
     package let state: StatePosition?
 
     package init(committed: LogIndex, last: LogPosition, state: StatePosition?) {
@@ -48,10 +51,11 @@ package struct TopologyRequest: Hashable, Sendable {
     }
 }
 
-/// A position in the bytes of a whole state.
+/// Names a snapshot of the cluster state and a byte offset in it, so that it can be fetched in
+/// pieces.
 package struct StatePosition: Hashable, Sendable {
-    /// With offset 0, the lowest index that is of use; zero for any. Otherwise the index of the
-    /// state that is being sent.
+    /// The log index of the snapshot that is being fetched. In the first request (offset 0) it is
+    /// the lowest acceptable index instead, or zero to accept any.
     package let index: LogIndex
     package let offset: UInt64
 

@@ -25,7 +25,7 @@ package protocol WireCodable {
 }
 
 extension WireCodable {
-    /// The encoded value alone, without a frame.
+    /// The encoding of this value, without a frame around it.
     package var wireBytes: [UInt8] {
         var writer = WireWriter()
         encode(into: &writer)
@@ -70,13 +70,13 @@ extension WireWriter {
         value.encode(into: &self)
     }
 
-    /// One case of an enum: the byte that names it, then its value.
+    /// Writes a case of an enum: the byte that identifies it, then its associated value.
     package mutating func kind(_ kind: UInt8, _ value: some WireCodable) {
         uint8(kind)
         value.encode(into: &self)
     }
 
-    /// A case with two values.
+    /// Writes a case of an enum: the byte that identifies it, then its two associated values.
     mutating func kind(_ kind: UInt8, _ first: some WireCodable, _ second: some WireCodable) {
         self.kind(kind, first)
         value(second)
@@ -97,7 +97,7 @@ extension WireWriter {
         list(values)
     }
 
-    /// A length and the fields that `body` writes.
+    /// Writes a record: a length prefix, then the fields that `body` writes.
     package mutating func record(_ body: (inout WireWriter) -> Void) {
         let start = count
         uint32(0)
@@ -105,13 +105,14 @@ extension WireWriter {
         overwrite(UInt32(count - start - 4), at: start)
     }
 
-    /// One case of an enum, or a section: the byte that names it, then a record.
+    /// Writes a byte that identifies an enum case or a snapshot section, then a length-prefixed
+    /// record.
     mutating func record(kind: UInt8, _ body: (inout WireWriter) -> Void) {
         uint8(kind)
         record(body)
     }
 
-    /// A count and a record for each value.
+    /// Writes the number of values, then each value as a length-prefixed record.
     package mutating func records(_ values: some Collection<some WireCodable>) {
         varint(UInt64(values.count))
         for value in values { record { $0.value(value) } }
@@ -137,7 +138,7 @@ extension WireWriter {
         for value in values { value.encode(into: &self) }
     }
 
-    /// A list whose elements have no binary form of their own.
+    /// Writes a list, using a closure to encode each element.
     package mutating func list<Element>(
         _ values: [Element], _ write: (inout WireWriter, Element) -> Void
     ) {
@@ -153,12 +154,12 @@ extension WireReader {
         try Value(from: &self)
     }
 
-    /// A record that is one value.
+    /// Reads a length-prefixed record that holds one value.
     mutating func record<Value: WireCodable>(_ field: StaticString) throws(WireError) -> Value {
         try record(field) { (reader) throws(WireError) in try Value(from: &reader) }
     }
 
-    /// The values that ``WireWriter/records(_:)`` wrote.
+    /// Reads a list of length-prefixed records, as ``WireWriter/records(_:)`` writes it.
     package mutating func records<Value: WireCodable>(
         _ field: StaticString, limit: Int, of type: Value.Type = Value.self
     ) throws(WireError) -> [Value] {
@@ -175,7 +176,7 @@ extension WireReader {
         try bool(field) ? Value(from: &self) : nil
     }
 
-    /// - Parameter limit: In bytes of UTF-8.
+    /// Reads an optional string of at most `limit` bytes of UTF-8.
     package mutating func optionalText(_ field: StaticString, limit: Int) throws(WireError)
         -> String?
     {

@@ -12,19 +12,19 @@ public struct WireError: Error, Hashable, Sendable {
         case unknownVersion(UInt64)
         /// The bytes do not begin like a message of ember-cluster.
         case wrongMagic
-        /// From a node of another cluster.
+        /// The message comes from a node of another cluster.
         case foreignCluster
-        /// Damaged on the way.
+        /// The checksum does not match, so the bytes were damaged.
         case wrongChecksum(expected: UInt32, found: UInt32)
-        /// Well delimited, but not a value of this type; the text says why.
+        /// The field is complete, but its value is invalid. The text says why.
         case malformed(String)
-        /// Bytes after the end of the message.
+        /// This many unexpected bytes follow the end of the message.
         case trailing(Int)
     }
 
     /// The name of the field, such as `checksum`. It is meant for people, and may change.
     public let field: String
-    /// Bytes from the start of what was being decoded.
+    /// The byte offset of the field, from the start of the input.
     public let offset: Int
     /// What was wrong with the field.
     public let reason: Reason

@@ -11,27 +11,31 @@ package enum WireLimit {
     /// increment the value, and must still be able to read what it then stores.
     package static let peerCounter = 1 << 61
 
-    /// Payload of one frame: the 16 MiB that a leader may hold uncommitted, and room around them.
+    /// The largest payload of a frame: the 16 MiB of entries that a Raft leader may hold
+    /// uncommitted, plus room for overhead.
     package static let frameByteCount = 20 << 20
 
-    /// One log entry as its proposer counted it; equal to a frame, which must carry it.
+    /// The largest size that a Raft entry may declare. It equals the limit of a frame, because an
+    /// entry must fit into one.
     package static let entryByteCount = frameByteCount
 
-    /// Entries in one append or one disk write. A leader sends 1,024.
+    /// The most Raft entries in one append message or disk write. A leader sends at most 1,024.
     package static let entryCount = 1 << 16
 
-    /// Members in each list of a Raft configuration. A group has at most 7 voters and some
+    /// The most members in each list of a Raft configuration. A group has at most 7 voters and some
     /// learners.
     package static let raftMemberCount = 1_024
 
-    /// One snapshot: 100,000 nodes' records are about 20 MiB.
+    /// The largest snapshot in bytes. For comparison, the records of 100,000 nodes take about 20
+    /// MiB.
     package static let snapshotByteCount = 256 << 20
 
-    /// A datagram with its header, below the 1,500 of Ethernet less IPv6 and UDP headers.
+    /// The largest gossip datagram, including its header. It fits into Ethernet's 1,500 bytes
+    /// together with the IPv6 and UDP headers.
     package static let datagramByteCount = 1_432
 
-    /// Members in one exchange of the whole membership; 10,000 is what the protocol is laid out
-    /// for.
+    /// The most members in a gossip message that carries the whole member list. The protocol is
+    /// designed for 10,000.
     package static let memberCount = 1 << 14
 
     /// The most ranges in a slot set, which is reached if the set has every second slot.

@@ -4,9 +4,10 @@
 /// Valid only as long as the buffer it was made from; ``read(_:_:)`` keeps that scope.
 package struct WireReader {
     private let buffer: UnsafeRawBufferPointer
-    /// Where the present record ends, or the buffer.
+    /// The offset at which the current length-prefixed record ends, or the end of the buffer
+    /// outside a record.
     private var end: Int
-    /// The largest term, index, epoch or incarnation that is taken.
+    /// The largest value that this reader accepts for a counter, such as a Raft term or log index.
     package var counterLimit = WireLimit.counter
     /// Number of the highest ``FeatureLevel`` that this reader knows. Tests lower it, to read as an
     /// older version does.
@@ -42,7 +43,7 @@ package struct WireReader {
         return value
     }
 
-    /// Bytes up to the end of the present record.
+    /// The number of unread bytes in the current record.
     package var remaining: Int { end - offset }
 
     /// Reads the fields of a record and skips those that this version does not know.
@@ -85,7 +86,7 @@ package struct WireReader {
         guard remaining == 0 else { throw error("end", .trailing(remaining)) }
     }
 
-    /// An error about the field that starts at `offset`, by default the next byte.
+    /// Makes an error about the field that starts at `offset`, by default the next byte.
     package func error(
         _ field: StaticString, _ reason: WireError.Reason, at offset: Int? = nil
     ) -> WireError {
@@ -148,7 +149,7 @@ package struct WireReader {
         return Int64(bitPattern: value >> 1) ^ -Int64(bitPattern: value & 1)
     }
 
-    /// A varint that must not exceed `limit`.
+    /// Reads a varint, and refuses one above `limit`.
     package mutating func number(
         _ field: StaticString, limit: Int
     ) throws(WireError) -> Int {
@@ -160,7 +161,8 @@ package struct WireReader {
         return Int(value)
     }
 
-    /// The count of a list: within its limit, and no more than the remaining bytes can hold.
+    /// Reads the element count of a list. Refuses a count above the limit, or above what the
+    /// remaining bytes can hold.
     package mutating func count(
         _ field: StaticString, limit: Int, elementByteCountMin: Int = 1
     ) throws(WireError) -> Int {
@@ -186,7 +188,7 @@ package struct WireReader {
         return try raw(field, count: count)
     }
 
-    /// - Parameter limit: In bytes of UTF-8.
+    /// Reads a length-prefixed string of at most `limit` bytes of UTF-8.
     package mutating func text(
         _ field: StaticString, limit: Int
     ) throws(WireError) -> String {
@@ -199,7 +201,7 @@ package struct WireReader {
         return text
     }
 
-    /// The next bytes without a copy; valid as long as the buffer is.
+    /// Returns the next bytes without copying them. They are valid as long as the buffer is.
     package mutating func slice(
         _ field: StaticString, count: Int
     ) throws(WireError) -> UnsafeRawBufferPointer {

@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// Appends values to a byte array. Conventions: head of `WireCodec.swift`.
+/// Encodes values by appending them to a byte array. The conventions of the format are at the top
+/// of `WireCodec.swift`.
 package struct WireWriter: Sendable {
     package private(set) var bytes: [UInt8]
 
@@ -25,7 +26,7 @@ package struct WireWriter: Sendable {
 
     package mutating func varint(_ value: UInt64) { bytes.append(varint: value) }
 
-    /// A signed number: zigzag, so that small ones of either sign stay short.
+    /// Writes a signed number in zigzag encoding, so that small numbers of either sign stay short.
     package mutating func signedVarint(_ value: Int64) {
         varint(UInt64(bitPattern: value << 1 ^ value >> 63))
     }
@@ -45,7 +46,7 @@ package struct WireWriter: Sendable {
         bytes.append(contentsOf: value.utf8)
     }
 
-    /// Fills in a number whose position was written before its value was known.
+    /// Overwrites a four-byte placeholder, such as a length that was not known when it was written.
     package mutating func overwrite(_ value: UInt32, at offset: Int) {
         precondition(offset + 4 <= bytes.count, "offset \(offset) of \(bytes.count) bytes")
         withUnsafeBytes(of: value.littleEndian) { source in

@@ -10,28 +10,32 @@ package import WireCodec
 /// The receivers of the control thread's decisions: the data thread, and the threads of clients.
 package protocol AssignmentPorts {
     var published: PublishedState { get }
-    /// The origin of the keys that the previous process left on disk; nil until they are loaded.
+    /// Which cluster and primary wrote the keys that this node's previous process left on disk; nil
+    /// until the keys are loaded.
     var foundKeys: FoundKeys? { get }
     func send(_ task: DataTask)
-    /// Sends the task when every I/O thread has polled the published state after this call.
+    /// Sends the task to the data thread, but only after every I/O thread has read the routing and
+    /// the lease that were published before this call.
     func send(afterThreadsPolled task: DataTask)
-    /// Publishes the view to the I/O threads.
+    /// Publishes this node's current view of the cluster to the I/O threads, which serve clients.
     func show(_ view: ClusterView)
 }
 
-/// The origin of the keys that a process has found on its disk.
+/// Describes the keys that a node has found on its disk at startup: which cluster they belong to,
+/// and which primary wrote them.
 package struct FoundKeys: Hashable, Sendable {
     /// The cluster that the keys belong to; nil if there are no keys, or an old version wrote them.
     let cluster: ClusterID?
     let shard: ShardID?
-    /// ``Shard/primarySince`` of the last primary that changed them.
+    /// Identifies the last primary that changed the keys, by the revision at which it became the
+    /// primary (``Shard/primarySince``).
     let since: Revision
-    /// Whether the append-only log retains the stream until it learns how much of it the archive
-    /// still needs.
+    /// Whether the append-only log on disk keeps its old writes for now, because the node does not
+    /// know yet which of them still have to be copied to the archive.
     var keepsStream = false
-    /// Whether there are keys but none has a slot generation, so that none can be served again. A
-    /// removed node leaves such files if it crashes just after writing the ID of its new cluster to
-    /// them.
+    /// Whether the keys are leftovers of a former cluster: they belong to no slot ownership (slot
+    /// generation), so they can never be served again. A removed node leaves such files if it
+    /// crashes just after writing the ID of its new cluster to them.
     var areFromFormerCluster = false
 
     package init(in cluster: ClusterID? = nil, of shard: ShardID? = nil, since: Revision = 0) {
@@ -41,31 +45,36 @@ package struct FoundKeys: Hashable, Sendable {
     }
 }
 
-/// Passes the log's decisions to a node's data thread and to its I/O threads, in a safe order.
+/// Passes the decisions of the Raft log to a node's data thread, which replicates and migrates
+/// keys, and to its I/O threads, which serve clients. It does so in a safe order.
 ///
-/// The data thread gets an assignment before the I/O threads do. It gets a pause a second time,
-/// when no I/O thread executes commands in the paused slots any more (see "Migration" in
-/// SlotMigration/DESIGN.md).
+/// The data thread learns of a new role or migration before the I/O threads do. When a cutover
+/// pauses slots, the data thread is notified a second time, once no I/O thread executes commands in
+/// them any more (see "Migration" in SlotMigration/DESIGN.md).
 package struct AssignmentDispatcher: Sendable {
     private var member: MemberAssignment?
-    /// The last state that has given this node a role.
+    /// The last cluster state in which this node took a role in a shard.
     private var lastState: ClusterState?
-    /// The cluster of one that this node has founded after its removal, until it has a role.
+    /// The single-node cluster that this node has founded after it was removed from its former one.
+    /// It is reset to nil when the node takes a role.
     private var clusterAfterRemoval: ClusterID?
     private var migration: MigrationAssignment?
     private var keyJobs: KeyJobAssignment?
-    /// The last ``DataTask/archiveStream(_:)``; `.none` before the first.
+    /// The value last sent to the data thread in ``DataTask/archiveStream(_:)``; `.none` if none
+    /// was sent yet.
     private var stream: StreamAssignment??
-    /// The revision of the last ``DataTask/routingChanged``.
+    /// The topology revision for which ``DataTask/routingChanged`` was last sent.
     private var markedRevision: Revision = 0
     /// The entry of the log that ``migration`` and ``keyJobs`` were derived from.
     private var derivedAt: (cluster: ClusterID, applied: LogIndex)?
-    /// The cluster and revision at which the planner last removed this node. The node then replays
-    /// the log from its start, and must not take the roles that it had before that revision.
+    /// The cluster and revision at which the autopilot last removed this node. When it rejoins, the
+    /// node replays the Raft log from its start, and must not take the roles that it had before
+    /// that revision.
     private var removal: (cluster: ClusterID, revision: Revision)?
 
-    /// The number of the last barrier sent to the data thread, and whether that thread has passed
-    /// it. `isPassed` is false until the node has taken its first role.
+    /// The number of the last ``DataTask/barrier(_:)`` sent to the data thread, and whether that
+    /// thread has confirmed it, and so has finished all earlier tasks. `isPassed` is false until
+    /// the node has taken its first role.
     private var barrier = (number: 0, isPassed: false)
     private var resumeCount = 0
 
@@ -92,7 +101,8 @@ package struct AssignmentDispatcher: Sendable {
         ports.send(.barrier(barrier.number))
     }
 
-    /// Takes an answer of the data thread. A turn must follow, which publishes the lease again.
+    /// Handles a report of the data thread. The caller must then carry out the engine's next
+    /// ``Turn``, which publishes the lease again.
     package mutating func receive(
         _ report: DataReport, for engine: inout ClusterEngine, at now: Instant
     ) {
@@ -105,8 +115,9 @@ package struct AssignmentDispatcher: Sendable {
 
     // MARK: Failovers
 
-    /// Asks the data thread to quiesce, but only after all I/O threads know that commands have to
-    /// wait. Otherwise a client could get a refusal in the middle of its commands.
+    /// Asks the data thread to pause writes and replication for a failover, but only after all I/O
+    /// threads know that commands have to wait. Otherwise a client could get a refusal in the
+    /// middle of its commands.
     package func pause(
         _ request: QuiesceRequest, as id: DataPauseID, through ports: some AssignmentPorts
     ) {
@@ -119,7 +130,7 @@ package struct AssignmentDispatcher: Sendable {
         ports.send(afterThreadsPolled: task)
     }
 
-    /// Ends a pause. The lease is extended only after the data thread has resumed.
+    /// Ends the pause of a failover. The lease is extended only after the data thread has resumed.
     package mutating func resume(through ports: some AssignmentPorts) {
         resumeCount += 1
         ports.published.serving.scripts.slow.noteCandidacy(false)
@@ -129,7 +140,8 @@ package struct AssignmentDispatcher: Sendable {
 
     // MARK: The log
 
-    /// Sends changed assignments to the data thread, and then shows the view to the I/O threads.
+    /// Sends the data thread any change of this node's role, migrations or key jobs, and then
+    /// publishes the new view of the cluster to the I/O threads.
     package mutating func publish(_ view: ClusterView, through ports: some AssignmentPorts) {
         if let tombstone = view.state.tombstones[view.selfID], tombstone.mayReturn,
             !isBeforeRemoval(view.state)
@@ -139,9 +151,9 @@ package struct AssignmentDispatcher: Sendable {
         if view.membership == .removed { clusterAfterRemoval = view.state.id }
         followArchive(view, through: ports)
         if view.condition.isAdopting, member?.replication.role == .primary(isFollowed: true) {
-            // The node is moving to another cluster, where the store marks all keys as outdated.
-            // Replicas that received those effects would lose the keys too, although their shard
-            // may still need them.
+            // This primary is moving to another cluster, where it will invalidate all its keys. So
+            // it drops its replicas first. Otherwise they would replicate the invalidation and lose
+            // the keys too, although their shard may still need them.
             retire(keepingReplicas: false, through: ports)
         } else if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view) {
             if assignment != member || view.state.id != lastState?.id {
@@ -165,9 +177,9 @@ package struct AssignmentDispatcher: Sendable {
         ports.send(afterThreadsPolled: .slotsQuiesced(through: revision))
     }
 
-    /// Sends a new assignment to the data thread. If the assignment makes replies wait for
-    /// replicas, they are held from now on, because clients may be served before the data thread
-    /// has received it.
+    /// Sends this node's new role to the data thread. If the node is now a primary with synchronous
+    /// replication, replies to clients are held back from this moment, because clients may be
+    /// served before the data thread has received the role.
     private mutating func follow(
         _ assignment: MemberAssignment, in view: ClusterView, through ports: some AssignmentPorts
     ) {
@@ -188,7 +200,7 @@ package struct AssignmentDispatcher: Sendable {
         if isOtherRole || sent.removal != nil { awaitData(through: ports) }
     }
 
-    /// Ends the role of this node before it has another one.
+    /// Makes this node give up its current role in its shard, although it has no new role yet.
     private mutating func retire(keepingReplicas: Bool, through ports: some AssignmentPorts) {
         guard var retired = member else { return }
         retired.isRetired = true
@@ -198,8 +210,8 @@ package struct AssignmentDispatcher: Sendable {
         ports.send(.follow(retired, nil))
     }
 
-    /// The removal that the data thread has yet to handle. Nil unless the node has left a cluster
-    /// and still has the store that it had there.
+    /// Returns this node's removal from its former cluster if the data thread has yet to handle it,
+    /// which means that the node still has the keys that it had there. Returns nil otherwise.
     private func unhandledRemoval(in view: ClusterView, with keys: FoundKeys?)
         -> MemberAssignment.Removal?
     {
@@ -225,9 +237,9 @@ package struct AssignmentDispatcher: Sendable {
         return origin != founded || keys?.areFromFormerCluster == true
     }
 
-    /// Sends the data thread what the archive needs of the stream. Nothing is sent while a new
-    /// process replays old entries: they may predate the archive, and would make the append-only
-    /// log discard a stream that is still needed.
+    /// Notifies the data thread whether this shard's writes are being archived, and so must be kept
+    /// on disk. Nothing is sent while a restarted node replays old Raft entries: they may predate
+    /// the archive, and would make the append-only log discard writes that are not archived yet.
     private mutating func followArchive(_ view: ClusterView, through ports: some AssignmentPorts) {
         let state = view.state
         guard view.condition.knowsPast || state.processes[view.selfID]?.boot == view.boot else {
@@ -252,9 +264,9 @@ package struct AssignmentDispatcher: Sendable {
     private func mayFollow(_ view: ClusterView, with keys: FoundKeys?) -> Bool {
         if Mutant.oldAssignmentFollowed.isPlanted { return true }
         if isBeforeRemoval(view.state) { return false }
-        // During a quorum recovery, lost nodes that return may demote a surviving primary to a
-        // replica. The recovered state lets that primary continue its history, so its keys must
-        // stay as they are.
+        // While the cluster recovers from a lost quorum, lost nodes that return may demote a
+        // surviving primary to a replica. After the recovery that node is the primary again, so it
+        // must not take that role and replace its keys.
         if view.condition.isFenced { return false }
         if member != nil { return true }
         guard let keys else { return false }
@@ -273,21 +285,23 @@ package struct AssignmentDispatcher: Sendable {
         removal.map { $0.cluster == state.id && state.revision < $0.revision } ?? false
     }
 
-    /// - Returns: Whether entries were applied since the last call. Only they change the moves and
-    ///   the key jobs.
+    /// Returns whether Raft entries were applied since the last call. If not, the migrations and
+    /// key jobs of this node cannot have changed.
     private mutating func followEntries(_ view: ClusterView) -> Bool {
         defer { derivedAt = (view.state.id, view.raft.applied) }
         return derivedAt?.cluster != view.state.id || derivedAt?.applied != view.raft.applied
     }
 
-    /// - Returns: Whether the log asks for other work on key jobs.
+    /// Updates this node's share of the key jobs (bulk operations on keys that match a pattern),
+    /// and returns whether it has changed.
     private mutating func followKeyJobs(_ view: ClusterView) -> Bool {
         let assignment = KeyJobAssignment(of: view.selfID, view.boot, in: view.state)
         defer { keyJobs = assignment }
         return assignment != keyJobs
     }
 
-    /// - Returns: Whether the log asks for other moves of slots.
+    /// Updates the slot migrations that this node takes part in, and returns whether they have
+    /// changed.
     private mutating func followMoves(_ view: ClusterView) -> Bool {
         let assignment = MigrationAssignment(of: view.selfID, view.boot, in: view.state)
         defer { migration = assignment }

@@ -4,7 +4,7 @@ import EmberCluster
 import GossipProtocol
 
 extension ClusterView {
-    /// The other members, for Pub/Sub.
+    /// The other nodes of the cluster, with which this node exchanges Pub/Sub messages.
     package var messagePeers: [MessagePeer] {
         let shard = selfNode?.shard
         return state.nodes.filter { $0.id != selfID }.map { node in

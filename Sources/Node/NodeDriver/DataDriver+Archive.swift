@@ -2,7 +2,8 @@ import EmberCluster
 import ShardReplication
 
 extension DataDriver {
-    /// The history that this node writes; nil unless it is a primary.
+    /// Identifies the replication stream that this node writes as a primary, like a replication ID
+    /// in Redis; nil unless it is a primary.
     var ledHistory: History? {
         guard case .primary? = replicator.assignment?.role else { return nil }
         return store.histories?.current

@@ -29,7 +29,8 @@ extension DataDriver {
         pauses.append(pause)
     }
 
-    /// Ends the pause, and drops the leader's requests that have no report yet.
+    /// Ends the pause of a failover, and drops the leader's pause requests that are still
+    /// unanswered.
     func resume(at now: Instant) {
         resumeCount += 1
         pauses = []
@@ -38,8 +39,9 @@ extension DataDriver {
         replicator.resume(at: now)
     }
 
-    /// Reports the position of the quiesced member to the leader. The leader repeats a request that
-    /// takes long, so all pending requests get the same report.
+    /// Reports the replication offset of this node to the leader, once the node has paused for a
+    /// failover. The leader repeats a request that takes long, so all pending requests get the same
+    /// report.
     ///
     /// The report waits until all held replies have been sent, whether they wait for replicas or
     /// for the disk. Otherwise their connections would be closed when this node stops being the
@@ -60,8 +62,8 @@ extension DataDriver {
     }
 
     private func freshness(of slots: SlotSet, at now: Instant) -> Freshness? {
-        // During a full sync, the slot generations in memory differ from those in the files, and
-        // the report describes the files.
+        // The report describes the files on disk. During a full sync, memory and files disagree
+        // about which version (generation) of each slot the keys belong to.
         guard replicator.assignment?.isPrimary == false, store.histories != nil,
             let current = replicator.current
         else { return nil }
@@ -147,7 +149,8 @@ extension DataDriver {
 
     // MARK: Comparing
 
-    /// Compares the store with those of the replicas. Callers share a comparison that is under way.
+    /// Checks whether the replicas have the same keys as this primary. If such a comparison is
+    /// already under way, the caller gets its result.
     ///
     /// - Parameter answer: Gets nil if this node is no primary, or stops.
     package func compare(at now: Instant, answer: @escaping (Verification?) -> Void) {

@@ -1,5 +1,5 @@
-// What the data thread asks of the key files: flushes for slots that arrive, and the copy of all
-// keys that replaces older files.
+// The data thread's use of the key files on disk: it flushes the keys of slots that migrate to this
+// node, and drives the rewrite, a fresh copy of all keys that replaces older files.
 
 import EmberCluster
 import ShardReplication
@@ -8,18 +8,20 @@ import SlotMigration
 /// How much of the current primary's stream is flushed to disk.
 struct FlushProgress {
     var offset: UInt64 = 0
-    /// The end of the stream and of the journal when a flush was last asked for.
+    /// The replication offset, and the number of bytes written for the append-only log, at the time
+    /// of the last flush request.
     var requested: (offset: UInt64, journaled: UInt64)?
 }
 
 extension DataDriver {
-    /// The limits of one step of a rewrite, which ends at whichever comes first. A step takes about
-    /// 0.3 ms, unless it spills.
+    /// Limits how much one step of a rewrite of the key files copies. The step ends at whichever
+    /// limit comes first. It takes about 0.3 ms, unless it has to put data in a temporary file.
     private var rewriteStepLimit: (parts: Int, bytes: UInt64) {
         (512, 2 * UInt64(store.partByteLimit))
     }
 
-    /// - Returns: Whether the event may have consequences for the links.
+    /// Handles an event of the key files. Returns whether the connections to other nodes may have
+    /// something to send or read as a result.
     func handle(_ event: KeyDiskEvent) -> Bool {
         guard case .rewriteMayContinue = event else { return true }
         isRewriteStepDue = false
@@ -38,7 +40,8 @@ extension DataDriver {
         ports.disk?.requestRewriteStep()
     }
 
-    /// Copies the next keys to the disk, between the effects of clients.
+    /// Copies the next batch of keys into the rewritten key files. Clients' writes go on between
+    /// batches.
     private func continueRewrite() {
         let limit = rewriteStepLimit
         let end = store.journaled + limit.bytes
@@ -50,8 +53,9 @@ extension DataDriver {
         ports.giveWay()
     }
 
-    /// Reports how far arriving slots are safe. The log may give slots to this shard only when the
-    /// disk, and replicas that could take over, have their keys.
+    /// Reports to the incoming migrations up to which offset the received keys are on disk and on
+    /// replicas. The cutover may happen only when the disk, and replicas that could take over, have
+    /// the keys.
     func secureArrivals(at now: Instant) {
         guard let offset = mover.awaitedOffset else { return }
         let disk = ports.disk
@@ -81,7 +85,8 @@ extension DataDriver {
 
     func advanceFlush(to offset: UInt64, on disk: any KeyDiskPort) {
         while flush.offset < offset {
-            // `journaled` is read after `offset`, so that it covers all effects up to that offset.
+            // `journaled` is read after `offset`, so that flushing that many bytes covers all
+            // writes up to that offset.
             let requested = flush.requested ?? (store.offset, store.journaled)
             if flush.requested == nil { disk.requestFlush(through: requested.journaled) }
             flush.requested = requested

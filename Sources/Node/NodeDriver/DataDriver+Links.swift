@@ -1,4 +1,5 @@
-// The links of the data plane: their events, and the bytes that they get.
+// Reads from and writes to links, which are the connections that carry replication and migration
+// data between two nodes.
 
 import ClusterService
 import DataPath
@@ -14,8 +15,9 @@ extension DataDriver {
     /// sockets.
     static var yieldTime: Duration { .microseconds(100) }
 
-    /// Bytes of a copy between two calls of ``DataPorts/giveWay()``: about 0.2 ms of work. A client
-    /// that needs the same processor would otherwise wait for a time slice of the kernel, 3 ms.
+    /// How many bytes of a bulk copy of keys are produced before the thread yields the processor:
+    /// about 0.2 ms of work. A client that needs the same processor would otherwise wait for a time
+    /// slice of the kernel, 3 ms.
     private var copyStepByteCount: Int { min(chunkByteCount, 16 << 10) }
 
     // MARK: Events
@@ -38,7 +40,7 @@ extension DataDriver {
         }
     }
 
-    /// Whether a link that the driver has asked for is still wanted.
+    /// Whether the driver still needs a connection that it asked to open earlier.
     package func wants(_ link: DataLink) -> Bool {
         switch link.kind {
         case .replication: link.id == replicator.primary?.id
@@ -47,9 +49,9 @@ extension DataDriver {
         }
     }
 
-    /// Extends the drain of a dead primary's link while input from it is still unread. Otherwise,
-    /// after a stall or a slow script, the drain's deadline would cut off effects that arrived in
-    /// time.
+    /// After its primary has died, a replica reads the rest of the connection until a deadline.
+    /// This extends that deadline while input is still unread. Otherwise, after a stall or a slow
+    /// script, writes that arrived in time would be dropped.
     func prolongDrain(at now: Instant) {
         guard let end = replicator.drainEnd, end <= now, let id = replicator.primary?.id,
             postponed.byteCount > 0 || ports.hasInput(DataLink(.replication, id))
@@ -86,8 +88,8 @@ extension DataDriver {
             replicator.receive(rest, on: link.id, at: heard)
             admitReplicas(at: now)
         case .migration:
-            // A new shard should write its first time mark while its store is still empty, so
-            // before any keys arrive.
+            // A new shard should write its first timestamp for point-in-time recovery while it is
+            // still empty, so before any migrated keys arrive.
             writeMark(at: now)
             mover.receive(bytes, on: link.id, at: now)
         case .keys: keyMover.receive(bytes, on: link.id, at: now)
@@ -97,11 +99,12 @@ extension DataDriver {
 
     /// Reports that the connection has been opened, or can accept more bytes.
     package func becameWritable(_ link: DataLink, at now: Instant) {
-        // During a step, a write to the link has caused this event, and the writer checks again.
+        // If `step` is running, one of its own writes has caused this event, and it will check the
+        // connection again by itself.
         if !isStepping { step(at: now) }
     }
 
-    /// The connection is closed, or could not be opened.
+    /// Handles a connection that was closed, or could not be opened.
     package func closed(_ link: DataLink, _ reason: String, at now: Instant) {
         guard needsKeys(link) else { return takeInput(at: now) { end(link, reason, at: now) } }
         takeInputOnKeys(at: now) { [unowned self] in end(link, reason, at: $0) }
@@ -144,9 +147,9 @@ extension DataDriver {
         }
     }
 
-    /// Feeds the lent links, and takes back those that are full. The driver is woken after a
-    /// quarter of the flow control window, so that it raises the write limit long before clients
-    /// reach it.
+    /// Sends new writes on the replica connections that are lent to the I/O threads, and takes back
+    /// those whose buffers are full. The driver asks to be woken after a quarter of the flow
+    /// control window, so that it raises the write limit long before clients reach it.
     private func feedReplicas() {
         for id in replicator.feed(wakingAfter: max(1, flow.replicas.windowByteCount / 4)) {
             if Mutant.fullLinkNeverFed.isPlanted { lastFullLink = id }
@@ -161,8 +164,8 @@ extension DataDriver {
     /// congested.
     func writeToPrimary(at now: Instant) {
         guard let link = replicator.primary.map({ DataLink(.replication, $0.id) }) else { return }
-        // A store without a history is never rewritten, so only a full sync can free its disk. It
-        // must keep reading even if the disk is congested.
+        // A replica that has no usable data and is asking for a full sync never rewrites its files,
+        // so only that sync can free its disk. It must keep reading even if the disk is congested.
         let needsCopy = store.histories == nil && replicator.primary?.phase == .asking
         let hasRoom = replicator.isPaused || needsCopy || !store.isCongested
         ports.setReading(hasRoom && postponed.hasRoom, on: link)
@@ -229,6 +232,7 @@ extension DataDriver {
 }
 
 extension SlotSender {
-    /// Whether it has sent the end of its slots. It may read nothing until the log has decided.
+    /// Whether the source has sent all data of the migrating slots. It may then have nothing more
+    /// to read until the Raft log has decided the cutover.
     fileprivate var isComplete: Bool { if case .complete = phase { true } else { false } }
 }

@@ -10,13 +10,14 @@ import SlotMigration
 extension DataDriver {
     private var isLeading: Bool { ledHistory != nil && !replicator.isPaused }
 
-    /// Writes a mark if one is due. A step must follow, which takes it to replicas and the disk.
+    /// Writes a timestamp for point-in-time recovery into the replication stream, if one is due.
+    /// Call `step` afterwards, which sends it to the replicas and the disk.
     func writeMark(at now: Instant) {
         if marks.isOn { marks.advance(isLeading: isLeading, at: now) }
     }
 
-    /// Lets the key mover continue. Keys of open slots may have been waiting for a time mark, or
-    /// for the end of a write pause.
+    /// Resumes the key-by-key moves of `MIGRATE`. They may have been waiting for a timestamp in the
+    /// replication stream, or for the end of a write pause.
     func resumeKeyMover(at now: Instant) {
         writeMark(at: now)
         if keyMover.isBusy, !store.areKeysBusy { keyMover.advance(at: now) }
@@ -45,8 +46,9 @@ extension DataDriver {
         return marks.markPoint(token, at: now)
     }
 
-    /// The offset without the time marks that directly precede it, so that a client waits only for
-    /// its writes and not for the marks after them.
+    /// Returns the replication offset at which the last real write before `offset` ends. It leaves
+    /// out the timestamps for point-in-time recovery that follow the write, so that a client does
+    /// not wait for those to be replicated.
     func offsetOfWrites(before offset: UInt64) -> UInt64 {
         store.log.withBacklog { $0.marks.offsetBeforeMarks(endingAt: offset) }
     }

@@ -1,11 +1,12 @@
-// The driver's part in open slots: the callers of the key mover, and its actions.
+// Handles open slots, whose keys a client moves one by one with `CLUSTER SETSLOT` and `MIGRATE`.
+// This file keeps the waiting clients, and carries out the actions of the key mover.
 
 import ClusterEngine
 package import EmberCluster
 package import Keyspace
 import SlotMigration
 
-/// The callers that wait for the key mover, by their tickets.
+/// The callers that wait for a key-by-key move (`MIGRATE`), indexed by the number of their request.
 struct KeyCallers {
     var lastTicket: KeyTicket = 0
     var transfers: [KeyTicket: (KeyTransfer.Outcome) -> Void] = [:]
@@ -18,7 +19,7 @@ struct KeyCallers {
 }
 
 extension DataDriver {
-    /// `MIGRATE`: moves keys to the target of their open slot.
+    /// Implements `MIGRATE`: moves keys to the shard that is importing their slot.
     package func transfer(
         _ transfer: KeyTransfer, at now: Instant, answer: @escaping (KeyTransfer.Outcome) -> Void
     ) {
@@ -61,7 +62,7 @@ extension DataDriver {
     /// be on every replica that may be promoted, not just on one.
     func secureKeys(at now: Instant) {
         var secured: UInt64?
-        // Each step of the mover may await a later offset.
+        // Loop, because the key mover may react by waiting for a later offset.
         while let offset = keyMover.awaitedOffset {
             if let disk = ports.disk { advanceFlush(to: offset, on: disk) }
             let next = safeOffset

@@ -1,4 +1,5 @@
-// A slow script may hold a partition for many seconds, and the data thread must not wait for it.
+// A slow Lua script may hold the lock of a partition of the keys for many seconds, and the data
+// thread must not wait for it.
 //
 // So each input first asks for the right to lock partitions. Without it the driver still sends
 // heartbeats and the backlog, takes acknowledgements and releases replies. Key jobs, full syncs,
@@ -22,12 +23,14 @@ struct PostponedInputs {
 }
 
 extension DataDriver {
-    /// How often the driver asks for the keys while a script has them.
+    /// How often the driver retries to get access to the keys while a slow script has them locked.
     private static var keyPollInterval: Duration { .milliseconds(10) }
 
-    /// Handles an input. ``ReplicatedStore/areKeysBusy`` says whether `body` may lock partitions.
+    /// Runs `body`, the handler of an event, after trying to get access to the keys. If a slow
+    /// script has them locked, ``ReplicatedStore/areKeysBusy`` is true and `body` must not touch
+    /// them.
     func takeInput(at now: Instant, _ body: () -> Void) {
-        // A port may report an event before it returns.
+        // This call may be nested, because a method of `ports` can call back into the driver.
         guard !isTakingInput else { return body() }
         isTakingInput = true
         defer { isTakingInput = false }
@@ -44,7 +47,8 @@ extension DataDriver {
         }
     }
 
-    /// Handles an input that needs the keys, now or when they are free.
+    /// Runs an event handler that needs the keys. If a slow script has them locked, the handler is
+    /// postponed until they are free.
     func takeInputOnKeys(at now: Instant, _ input: @escaping (Instant) -> Void) {
         takeInput(at: now) {
             if store.areKeysBusy, !isStopped { postponed.inputs.append(input) } else { input(now) }
@@ -56,8 +60,8 @@ extension DataDriver {
         for input in exchange(&postponed, with: PostponedInputs()).inputs { input(now) }
     }
 
-    /// Whether input on this link may need to lock partitions. The only exception is the link of a
-    /// replica whose greeting has been answered.
+    /// Whether handling input from this connection may need to lock keys. That is true of all
+    /// connections except that of a replica which has completed its handshake.
     func needsKeys(_ link: DataLink) -> Bool {
         guard link.kind == .replication else { return true }
         return !replicator.replicas.contains { $0.id == link.id && $0.phase != .greeting }

@@ -1,8 +1,9 @@
-// The only code that drives the data plane of a node (see "One driver" in NodeDriver/DESIGN.md).
-// The runtime and the simulator use it with different ports.
+// The only code that drives replication and migrations on a node (see "One driver" in
+// NodeDriver/DESIGN.md). The server and the simulator both run it, each with its own implementation
+// of `DataPorts`.
 //
-// Each input changes a machine and ends with `step`, which produces all outputs: bytes for the
-// links, the journal for the disk, proposals, answers and the next deadline.
+// Each event updates a state machine and then calls `step`, which does the resulting I/O: it writes
+// to connections and to the disk, proposes Raft entries, answers callers and sets the timer.
 
 import ClusterEngine
 import ClusterService
@@ -30,14 +31,14 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     let replies: ReplyRelease
     let chunkByteCount: Int
     var timers = DataTimers()
-    /// The bytes of one write to a link.
+    /// A reusable buffer for the bytes of one write to a connection.
     var chunk: [UInt8] = []
-    /// Links that have used up their chunks. Nothing is written to them until the `step` timer
-    /// fires, because a thread that sends in every task would never read.
+    /// Connections that have reached their limit of consecutive writes. Nothing more is written to
+    /// them until the `step` timer fires, so that the thread also gets time to read.
     var yielding: [DataLink] = []
     var waiters = ReplicaWaiters()
     var comparisons: [(Verification?) -> Void] = []
-    /// The leader's requests to quiesce that have no report yet.
+    /// The leader's requests to pause for a failover that this node has not answered yet.
     var pauses: [PauseRequest] = []
     var resumeCount = 0
     var keyCallers = KeyCallers()
@@ -48,8 +49,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var flush = FlushProgress()
     var flow: (replicas: FlowControl, migration: FlowControl)
     var flowLimits = FlowControl.Limits()
-    /// The last link that was taken back because it was full. Only the mutant `fullLinkNeverFed`
-    /// uses it.
+    /// The last replica connection that was taken back from the I/O threads because its buffer was
+    /// full. Only `fullLinkNeverFed`, a bug planted to test the simulator, uses it.
     var lastFullLink: LinkID?
     var isRewriteStepDue = false
     /// When a primary with a full disk may ask for a handover; nil while it has room.
@@ -62,7 +63,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     private(set) var isStopped = false
 
     /// - Parameters:
-    ///   - effects: Where the threads of clients read which replies may leave.
+    ///   - effects: Shared with the I/O threads, which read from it which replies they may send.
     ///   - chunkByteCount: The size of each write to a link. A smaller one costs more system calls,
     ///     and a larger one makes other links wait.
     ///   - ports: Not retained, so the caller must keep them alive as long as the driver.
@@ -98,7 +99,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Inputs
 
-    /// Takes a task of another thread. Tasks after ``stop(at:)`` are dropped.
+    /// Handles a task that another thread has sent. Tasks after ``stop(at:)`` are dropped.
     package func handle(_ task: DataTask, at now: Instant) {
         switch task {
         case .effectsAppended, .disk, .routingChanged, .archive(.status), .archive(.pauseWrites),
@@ -191,8 +192,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         guard member.follow(assignment, at: now) else { return }
         if case .replica = assignment.replication.role {
             answerWaiters { _ in true }
-            // End the migrations now, because the store may begin another stream before the next
-            // task would end them.
+            // This node is now a replica, so end its migrations at once. The task that would end
+            // them may arrive only after the node has begun to follow its new primary.
             migrate(nil, at: now)
         }
         ports.note(.statusChanged)
@@ -200,7 +201,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     private func migrate(_ assignment: MigrationAssignment?, at now: Instant) {
-        // Offsets of different streams do not compare, so the flush progress starts again.
+        // Offsets under different primaries are not comparable, so reset the flush progress.
         if assignment?.since != mover.assignment?.since { flush = FlushProgress() }
         if assignment != nil { writeMark(at: now) }
         mover.follow(assignment, at: now)
@@ -234,7 +235,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         timers.set(.absence, to: now.advanced(by: InSyncSettings.sync.absenceLimit + margin))
     }
 
-    /// Asks the log for another in-sync set when the replicas have changed.
+    /// Proposes a Raft entry that updates the set of in-sync replicas, if that set has changed.
     func updateInSync(at now: Instant) {
         if let command = member.proposal(isMoving: isMoveWaiting, at: now) {
             ports.propose(command)
@@ -257,7 +258,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Steps
 
-    /// Produces all outputs of an input. If a port reports an event meanwhile, the loop runs again.
+    /// Does the work that is pending after an event: releases replies, writes to other nodes and to
+    /// the disk, answers callers and sets the timer. If one of these writes calls back into the
+    /// driver, the loop runs once more instead of recursing.
     func step(at now: Instant) {
         guard isTakingInput else { return takeInput(at: now) { step(at: now) } }
         isStepDue = true
@@ -280,8 +283,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             if movesKeys { writeToMigrations(at: now) }
             writeToReplicas(at: now)
             limitWriters(at: now)
-            // The journal is written before the acknowledgement, because the primary relies on
-            // that.
+            // A replica hands its writes to the append-only log before it acknowledges them,
+            // because the primary relies on that.
             ports.disk?.commit()
             writeToPrimary(at: now)
             if carryOutActions() { isStepDue = true }
@@ -295,7 +298,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         ports.note(.stepped)
     }
 
-    /// - Returns: Whether the machines had any actions.
+    /// Carries out what replication and migrations have asked for, such as opening a connection.
+    /// Returns whether there was anything to do.
     private func carryOutActions() -> Bool {
         let replication = replicator.takeActions()
         let migration = mover.takeActions()
@@ -351,7 +355,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Invariants
 
-    /// Stops the process if the data plane contradicts itself. To be called between two inputs.
+    /// Crashes the process if the state of replication and migrations is inconsistent. Call it
+    /// between two events.
     package func checkInvariants() {
         guard !isStopped else { return }
         member.checkInvariants()

@@ -5,11 +5,11 @@ package import ShardReplication
 /// A connection that carries keys between two nodes.
 package struct DataLink: Hashable, Sendable {
     package enum Kind: Hashable, Sendable, CaseIterable {
-        /// From a replica to its primary.
+        /// A connection that a replica opens to its primary.
         case replication
-        /// From the source of slots to their target.
+        /// A connection from the source of a slot migration to its target.
         case migration
-        /// From the source of open slots to their target.
+        /// A connection for key-by-key moves with `MIGRATE`, from the source to the target.
         case keys
     }
 
@@ -23,10 +23,11 @@ package struct DataLink: Hashable, Sendable {
     }
 }
 
-/// The environment of a ``DataDriver``: links, a disk, a timer and the control thread.
+/// The interface through which a ``DataDriver`` reaches the outside: connections to other nodes,
+/// the disk, a timer and the control thread.
 ///
-/// The runtime implements it with sockets and threads, the simulator with virtual ones. A port may
-/// report an event of a link before it returns.
+/// The server implements it with sockets and threads, the simulator with virtual ones. A method may
+/// call back into the driver with an event of a connection before it returns.
 package protocol DataPorts: AnyObject {
     /// Opens a connection. The outcome is ``DataDriver/becameWritable(_:at:)`` or
     /// ``DataDriver/closed(_:_:at:)``.
@@ -39,10 +40,11 @@ package protocol DataPorts: AnyObject {
     /// - Returns: Nil while the kernel has not accepted all earlier bytes. Once it has,
     ///   ``DataDriver`` is notified that the link is writable.
     func lend(_ link: DataLink) -> (any LinkOutlet)?
-    /// Takes a lent link back, and sends the bytes that its outlet still buffers. Call it only when
-    /// no feed uses the outlet any more.
+    /// Undoes ``lend(_:)``, so that only the data thread writes to the connection, and sends the
+    /// bytes that are still buffered. Call it only when no other thread uses the connection any
+    /// more.
     func takeBack(_ link: DataLink)
-    /// Whether bytes of the peer wait in the kernel.
+    /// Whether the socket has received bytes that are not read yet.
     func hasInput(_ link: DataLink) -> Bool
     /// Stops or resumes reading from a link. While it is stopped, bytes queue up in the socket
     /// buffers, and then at the peer.
@@ -58,17 +60,19 @@ package protocol DataPorts: AnyObject {
     func setTimer(to deadline: Instant)
     /// The time of day in Unix milliseconds.
     var wallMilliseconds: Int64 { get }
-    /// A gate with the routing and the lease of this moment; nil if the node serves no clients.
+    /// Returns an up-to-date check of which slots this node may serve, based on the current routing
+    /// and lease; nil if the node serves no clients.
     func refreshedGate() -> ServingGate?
-    /// Asks for the right to lock partitions, until ``endKeyWork()``.
+    /// Requests access to the keys, which lasts until ``endKeyWork()``.
     ///
-    /// - Returns: False while a slow script may hold one.
+    /// - Returns: False while a slow script may have some of the keys locked.
     func beginKeyWork(at now: Instant) -> Bool
     func endKeyWork()
     /// Yields the processor to other threads. Background work calls it between its steps.
     func giveWay()
 
-    /// Hands a change to the log, and answers with ``DataTask/proposalEnded(_:isDecided:)``.
+    /// Proposes a change to the Raft log. The outcome arrives as
+    /// ``DataTask/proposalEnded(_:isDecided:)``.
     func propose(_ command: ClusterCommand)
     /// Makes commands for these slots wait instead of being redirected. The set replaces the one
     /// claimed before.
@@ -79,35 +83,37 @@ package protocol DataPorts: AnyObject {
 
 /// An event for operators, metrics and checkers. The driver does not depend on its handling.
 package enum DataEvent: Sendable {
-    /// The role has changed, or the links were checked.
+    /// The replication status may have changed, after a new role or a periodic check of the
+    /// connections.
     case statusChanged
     case replicationEnded(EndedLink)
     /// A migration from this node is interrupted, and goes on by itself.
     case migrationInterrupted(LinkEnd)
-    /// All outputs of an input are carried out.
+    /// The driver has finished handling an event, including all resulting writes and answers.
     case stepped
 }
 
-/// The key files of a node, as the data thread uses them. Their writer decides what is due.
+/// The data thread's interface to the files in which a node persists its keys. The writer behind it
+/// decides when to flush and when to rewrite them.
 package protocol KeyDiskPort {
-    /// The number of journal bytes that are flushed to disk.
+    /// How many bytes of the append-only log's records (the journal) are flushed to disk.
     var flushed: UInt64 { get }
-    /// Whether keys should be copied for a rewrite now.
+    /// Whether the driver should now copy more keys for a rewrite (compaction) of the files.
     var mayRewrite: Bool { get }
-    /// Hands the journal to the kernel.
+    /// Writes the buffered records of the append-only log to the file, without waiting for a flush.
     ///
-    /// - Returns: Whether the kernel has it.
+    /// - Returns: Whether the kernel has accepted the records.
     @discardableResult
     func commit() -> Bool
-    /// Requests a flush of the journal. ``KeyDiskEvent/changed`` follows when ``flushed`` has
-    /// grown.
+    /// Requests a flush of the append-only log. ``KeyDiskEvent/changed`` follows when ``flushed``
+    /// has grown.
     func requestFlush(through byteCount: UInt64)
     /// Queues a ``KeyDiskEvent/rewriteMayContinue`` behind the tasks that are already waiting.
     func requestRewriteStep()
 }
 
 package enum KeyDiskEvent: Sendable {
-    /// More bytes are flushed, or the disk admits other writes than before.
+    /// More bytes are flushed, or the disk has begun or ceased to refuse or delay writes.
     case changed
     case rewriteMayContinue
 }

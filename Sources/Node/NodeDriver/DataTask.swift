@@ -10,21 +10,24 @@ package import WireCodec
 
 /// An input of the ``DataDriver`` that another thread has sent.
 package enum DataTask: Sendable {
-    /// The log gives the node this role. If there is a hold, the control thread has already begun
-    /// to hold replies for this role.
+    /// Take this role in the shard, as decided by the Raft log. If a `Hold` is given, the control
+    /// thread has already begun to hold back replies to clients for this role.
     case follow(MemberAssignment, EffectProgress.Hold? = nil)
-    /// The log asks for these moves of slots; nil on a node that is no primary.
+    /// Run these slot migrations; nil on a node that is not a primary.
     case migrate(MigrationAssignment?)
-    /// The log asks for this work on key jobs; nil if there is none.
+    /// Run this share of the key jobs (bulk operations on keys that match a pattern); nil if there
+    /// is none.
     case runKeyJobs(KeyJobAssignment?)
-    /// No I/O thread executes commands in slots that the log has paused up to this revision, and
-    /// all know the slots that it has opened.
+    /// All I/O threads have seen the cluster state up to this revision. So they no longer execute
+    /// commands in slots that are paused for a cutover, and know which slots are migrating key by
+    /// key.
     case slotsQuiesced(through: Revision)
-    /// The leader compares the members of the shard. The member quiesces and reports its position.
+    /// Pause writes and replication, and report the replication offset, so that the leader can
+    /// choose the next primary.
     case pause(PauseRequest)
     /// Ends the pause: replication and writes continue.
     case resume
-    /// A question to the primary of the slots. ``DataReport/answer(_:for:)`` answers.
+    /// Answer a question about slots that this primary serves, with ``DataReport/answer(_:for:)``.
     case query(PrimaryQuestion, of: SlotSet, for: QueryOrigin)
     /// A proposal of the data thread has ended. `isDecided` is true if the log has accepted or
     /// refused the change, and an earlier task has delivered the result. It is false if the outcome
@@ -32,24 +35,30 @@ package enum DataTask: Sendable {
     case proposalEnded(ClusterCommand, isDecided: Bool)
     /// Asks for a report when all earlier tasks are done.
     case barrier(Int)
-    /// The archive needs time marks, and needs the stream to be retained; nil if it needs neither.
+    /// Write timestamps into the replication stream and keep the stream on disk, as the archive
+    /// needs; nil to stop both.
     case archiveStream(StreamAssignment?)
     case archive(ArchiveTask)
-    /// The published routing has another revision, which the stream's next mark must have.
+    /// The topology has a new revision. The next timestamp that is written into the replication
+    /// stream for the archive must carry it.
     case routingChanged
-    /// The stream has effects that a link waits for.
+    /// Clients have added writes to the replication stream, and a connection is waiting to send
+    /// them.
     case effectsAppended
     case disk(KeyDiskEvent)
 }
 
-/// The leader's request to quiesce, on its way to the data thread.
+/// The leader's request to pause for a failover, as the control thread passes it to the data
+/// thread.
 package struct PauseRequest: Sendable {
     let request: QuiesceRequest
     package let id: DataPauseID
     /// The number of ``DataTask/resume`` tasks that were sent before the leader asked. A later
     /// resume may overtake this request, which is then ignored.
     let resumeCount: Int
-    /// The slots of the shard; nil if the leader may not be able to read a ``Freshness``.
+    /// The slots of the shard, which a replica needs to report how recent its data is
+    /// (``Freshness``). Nil if the leader's version may not be able to read that part of the
+    /// report.
     let slots: SlotSet?
 
     package init(
@@ -64,7 +73,7 @@ package struct PauseRequest: Sendable {
 
 /// An answer of the ``DataDriver`` to the control thread.
 package enum DataReport: Sendable {
-    /// The member is quiesced at this position of the stream.
+    /// This node has paused for a failover, at the reported replication offset.
     case paused(DataPauseID, StreamReport)
     case answer(PrimaryAnswer, for: QueryOrigin)
     case barrier(Int)

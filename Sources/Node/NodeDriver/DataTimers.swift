@@ -1,6 +1,6 @@
 import EmberCluster
 
-/// The deadlines of a ``DataDriver``. They share the one timer of its ports.
+/// The deadlines of a ``DataDriver``. They share a single real timer, which is set to the earliest.
 struct DataTimers {
     enum Name: Int, CaseIterable {
         /// The heartbeats of the replication links.
@@ -10,24 +10,26 @@ struct DataTimers {
         /// A replica without a link may have to leave the in-sync set.
         case absence
         case migrationTick
-        /// A key job has its next turn.
+        /// A key job, such as a delete by pattern, may process its next batch of keys.
         case keyJobs
-        /// A time mark may be due, or the write pause for a restore point is over.
+        /// A timestamp for the archive may be due in the replication stream, or the write pause for
+        /// a restore point is over.
         case mark
-        /// A restore has its next turn, or has waited long enough for the disk and the replicas.
+        /// A restore may write its next batch of keys, or has timed out waiting for the disk and
+        /// the replicas.
         case restores
         /// A slow script may have released the keys.
         case keys
         /// The last bytes of a dead primary have had time to arrive.
         case drain
-        /// A client has waited long enough for replicas.
+        /// The timeout of a client's `WAIT` or `WAITAOF` has passed.
         case wait
-        /// Work is left that no event would trigger.
+        /// The driver has unfinished work, and no other event would make it continue.
         case step
     }
 
     private var deadlines = Name.allCases.map { _ in Instant.distantFuture }
-    /// The instant that the port's timer is set to.
+    /// The instant that the single real timer is set to.
     private var armed = Instant.distantFuture
 
     func isSet(_ name: Name) -> Bool { deadlines[name.rawValue] != .distantFuture }
@@ -39,7 +41,7 @@ struct DataTimers {
 
     mutating func cancel(_ name: Name) { deadlines[name.rawValue] = .distantFuture }
 
-    /// The port's timer has fired. Returns the timers that are due, and cancels them.
+    /// Removes and returns the timers that are due. Call it when the real timer has fired.
     mutating func takeDue(at now: Instant) -> [Name] {
         armed = .distantFuture
         let due = Name.allCases.filter { deadlines[$0.rawValue] <= now }
@@ -47,7 +49,8 @@ struct DataTimers {
         return due
     }
 
-    /// The instant to set the port's timer to; nil if it fires early enough.
+    /// Returns the instant that the real timer must be set to; nil if it is already set early
+    /// enough.
     mutating func arm() -> Instant? {
         guard let next = deadlines.min(), next < armed else { return nil }
         armed = next

@@ -1,5 +1,6 @@
-// The way from the archive's tasks to the data thread and the append-only log (see "The archive" in
-// KeyArchive/DESIGN.md). The runtime and the simulator differ only in the two closures.
+// Gives the archive access to a node's data thread and append-only log (see "The archive" in
+// KeyArchive/DESIGN.md). The server and the simulator differ only in the two closures that they
+// pass.
 
 package import ArchiveReplay
 package import ClusterService
@@ -7,8 +8,8 @@ package import EmberCluster
 package import KeyArchive
 package import RDBFormat
 
-/// A call of ``PrimaryStream`` on its way to the data thread. The driver calls its closure exactly
-/// once, also when it has stopped.
+/// A request from the archive to the data thread, with one case for each call of ``PrimaryStream``.
+/// The driver calls the completion handler exactly once, even after it has stopped.
 package enum ArchiveTask: Sendable {
     package typealias Reply<Value> = @Sendable (Value) -> Void
 
@@ -31,9 +32,11 @@ package enum ArchiveTask: Sendable {
     }
 }
 
-/// The stream of a node, as its ``DataDriver`` and its append-only log have it.
+/// Lets the archive read a primary's replication stream, from its ``DataDriver`` and from its
+/// append-only log on disk.
 package struct DriverStream: PrimaryStream {
-    /// Reads as ``StreamSource/read(_:from:byteLimit:)`` does.
+    /// A function that reads a range of the replication stream from the append-only log. It has the
+    /// contract of ``StreamSource/read(_:from:byteLimit:)``.
     package typealias AppendOnlyLogReader =
         @Sendable (History, _ offset: UInt64, _ byteLimit: Int) async -> [UInt8]?
 

@@ -4,11 +4,12 @@ import GossipProtocol
 import RaftConsensus
 package import ShardReplication
 
-/// What the log assigns to a node's data plane: its role, its in-sync replicas and the settings.
+/// A node's role in its shard as the Raft log has decided it, with the shard's in-sync replicas and
+/// the cluster's settings.
 package struct MemberAssignment: Hashable, Sendable {
     /// Describes the node's shard as the node last saw it before its removal.
     package struct Removal: Hashable, Sendable {
-        /// Whether its shard had slots, or was getting some.
+        /// Whether the node's shard owned slots, or slots were migrating to it.
         package let hadSlots: Bool
 
         package init(hadSlots: Bool) { self.hadSlots = hadSlots }
@@ -26,10 +27,11 @@ package struct MemberAssignment: Hashable, Sendable {
     package var failoverPauseEnd: Int64 = 0
     /// The only nodes that may follow this primary; nil: any node may.
     package var followers: [NodeID]?
-    /// Says what becomes of keys that the node has of a former shard. Only the first assignment in
-    /// a shard has it.
+    /// Says which keys from its former shard the node may delete, because other nodes have them. It
+    /// is set only when the node has just entered another shard.
     package var departure: Departure?
-    /// Set in the first assignment after the node was removed from its cluster, or reset.
+    /// Describes the node's former shard. It is set only for the first role that the node gets
+    /// after it was removed from its cluster, or reset.
     package var removal: Removal?
     /// Whether this primary has no slots, and so may drop keys from any other shard. A primary with
     /// slots must keep such keys, because it may have brought them into the cluster with its slots.
@@ -39,7 +41,8 @@ package struct MemberAssignment: Hashable, Sendable {
     /// one yet. The role may come from a log that was abandoned, so the node makes no decisions in
     /// it. It only reports its data to the leader, which chooses the primary again.
     package var isRetired = false
-    /// Whether an export needs the backlog of a primary.
+    /// Whether an export to another Redis is running, so that a primary must keep its replication
+    /// backlog.
     package var isExporting = false
 
     package init(
@@ -51,9 +54,10 @@ package struct MemberAssignment: Hashable, Sendable {
         self.settings = settings
     }
 
-    /// Derives the assignment from the view. Returns nil while the node is not a member of the
-    /// view's cluster. Also returns nil for a restarted primary until the log confirms the new
-    /// process as primary, because its store may be empty and its replicas must not copy that.
+    /// Reads this node's role from its view of the cluster. Returns nil while the node is not a
+    /// member of that cluster. Also returns nil for a restarted primary until the Raft log confirms
+    /// the new process as primary, because it may have lost its keys and its replicas must not copy
+    /// that.
     package init?(_ view: ClusterView) {
         guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }) else {
             return nil
@@ -77,14 +81,15 @@ package struct MemberAssignment: Hashable, Sendable {
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
         isExporting = view.state.isExporting
         guard view.state.automation.hasHadSpec else { return }
-        // A node that joins again replays its former roles. As a spare it would give up its keys.
+        // A node that rejoins has a new Raft ID, and replays old entries that give it its former
+        // roles. Ignore those, because taking the role of a spare would delete its keys.
         guard view.selfNode?.raftID == view.raft.selfID.rawValue else { return nil }
         followPlanner(of: view.selfID, shard, view.state)
     }
 
-    /// Restricts a primary's followers to the replicas that the log lists, and notes whether it has
-    /// slots. Only clusters with a spec need this, because only the planner takes nodes out of
-    /// shards that may not learn of it for a long time.
+    /// Allows only the replicas listed in the cluster state to connect to this primary, and notes
+    /// whether it has slots. Only clusters with a spec need this: there the autopilot may take an
+    /// unreachable replica out of its shard, and that replica may not learn of it for a long time.
     private mutating func followPlanner(of node: NodeID, _ shard: Shard, _ state: ClusterState) {
         guard shard.primary == node else { return }
         followers = shard.replicas

@@ -3,61 +3,64 @@ package import EmberCluster
 package import GossipProtocol
 package import WireCodec
 
-/// The environment of one node's control plane: peers, disk, readers, callers and a timer.
+/// The interface through which a node's ``ClusterEngine`` reaches the outside: other nodes, the
+/// disk, the threads that serve clients, waiting callers and a timer.
 ///
-/// The runtime implements it with sockets and threads, the simulator with virtual ones. If a port
-/// gives an input to the engine, the input belongs to the next turn.
+/// The server implements it with sockets and threads, the simulator with virtual ones. If a method
+/// calls back into the engine, the resulting actions are carried out in the next ``Turn``.
 package protocol NodePorts {
-    /// Sends over the stream to the address, in the order of the calls. The message may be lost
-    /// with the stream.
+    /// Sends a message over the TCP connection to the address, in the order of the calls. The
+    /// message may be lost if the connection breaks.
     func send(_ message: BusMessage, to address: NodeAddress, as identity: PeerIdentity)
 
     /// Sends a datagram, which may be lost.
     func send(_ packet: GossipPacket, to address: NodeAddress, in cluster: ClusterID)
 
-    /// Closes the streams from and to the address, because the other end may have lost them.
+    /// Closes the bus connections from and to the address, because the other end may have lost
+    /// them.
     func renewStreams(to address: NodeAddress)
 
-    /// Closes all streams to other nodes, so that each begins again with a new greeting.
+    /// Closes all bus connections to other nodes, so that each is reopened with a new handshake.
     func restartStreams()
 
     /// Hands all messages sent since the last call to the network.
     func flush()
 
-    /// Makes tasks durable in order, and reports them with
-    /// ``ClusterEngine/finished(_:at:)`` in a later turn.
+    /// Writes the tasks to disk in order, and later reports that they are durable with
+    /// ``ClusterEngine/finished(_:at:)``.
     func write(_ tasks: [StoreTask])
 
-    /// The topology that the slowest thread of the data path uses.
+    /// The oldest version of the topology that any thread still uses to serve clients.
     var topologyInUse: TopologyVersion { get }
 
-    /// End of the stream of this node's shard.
+    /// The current replication offset of this node in its shard.
     var streamOffset: UInt64 { get }
 
-    /// The latest published end of the lease. The data path may serve until then.
+    /// The end of the lease as it was last published. Clients may be served until then.
     var publishedLease: Instant { get }
-    /// Publishes the end of the lease to the data path.
+    /// Publishes the end of the lease to the threads that serve clients.
     ///
     /// - Parameter end: Until when clients' commands wait if there is no lease.
     func publishLease(until deadline: Instant, orWaitUntil end: Instant)
     func publish(_ view: ClusterView)
 
-    /// Quiesces the data of this node's shard, and reports its position with
-    /// ``ClusterEngine/quiesced(_:_:at:)`` in a later turn.
+    /// Pauses this node's writes and replication for a failover, and later reports its replication
+    /// offset with ``ClusterEngine/quiesced(_:_:at:)``.
     func quiesce(_ request: QuiesceRequest, as id: DataPauseID)
 
     /// Ends the pause that ``quiesce(_:as:)`` began.
     func resume()
 
-    /// Asks the data thread a question about slots that this node serves. The answer comes with
-    /// ``ClusterEngine/queried(_:for:at:)`` in a later turn.
+    /// Asks the data thread a question about slots that this node serves. The answer comes later,
+    /// with ``ClusterEngine/queried(_:for:at:)``.
     func query(_ question: PrimaryQuestion, of slots: SlotSet, for origin: QueryOrigin)
 
-    /// Has the API answer the request on another thread, and reports that with
-    /// ``ClusterEngine/served(_:for:at:)`` in a later turn.
+    /// Passes a request that another node has forwarded to this node's API, on another thread. The
+    /// answer comes later, with ``ClusterEngine/served(_:for:at:)``.
     func serve(_ request: ServiceRequest, for origin: QueryOrigin)
 
-    /// Calls ``ClusterEngine/threadAnswered(_:)`` when the thread has got to this probe.
+    /// Checks that a thread is responsive: queues a probe on it, and calls
+    /// ``ClusterEngine/threadAnswered(_:)`` when the probe has run.
     func probe(_ thread: WatchedThread)
 
     func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>)
@@ -66,7 +69,7 @@ package protocol NodePorts {
     /// Calls ``ClusterEngine/tick(at:wallClock:)`` at the instant, or soon after.
     func wake(at deadline: Instant)
 
-    /// Receives each action before it is carried out. Checkers use this.
+    /// Called before each action of the engine is carried out, so that the simulator can check it.
     func willCarryOut(_ action: EngineAction)
 }
 

@@ -4,7 +4,7 @@ import EmberCluster
 struct ReplicaWaiters {
     struct Waiter {
         let id: UInt64
-        /// The client's writes end here or earlier.
+        /// The replication offset that replicas must reach to have all writes of this client.
         let offset: UInt64
         let replicaCount: Int
         let deadline: Instant

@@ -3,8 +3,8 @@ package import EmberCluster
 package import ShardReplication
 
 extension Replicator {
-    /// The replication status of this node, with the backlog's fields left unset. Nil until the log
-    /// has given this node an assignment.
+    /// Returns the replication status of this node, with the backlog's fields left unset. Returns
+    /// nil until the node has a role in a shard.
     package func status(at now: Instant) -> ReplicationStatus? {
         guard let assignment else { return nil }
         var status = ReplicationStatus(shard: assignment.shard, offset: store.offset)
@@ -14,8 +14,8 @@ extension Replicator {
         if let histories = store.histories {
             let oldest = histories.oldest
             status.historySince = histories.current.since
-            // A history from another shard is reported as 0, because its revision may come from the
-            // log of another cluster.
+            // Report 0 if the oldest data was written in another shard, because its revision may
+            // come from the Raft log of another cluster.
             status.origin = oldest.shard == assignment.shard ? oldest.since : 0
         }
         status.replicas = replicas.compactMap { replica($0, at: now) }
@@ -59,7 +59,7 @@ extension Replicator {
 }
 
 extension ReplicaComparison {
-    /// The result of a finished verification.
+    /// Summarizes a finished comparison of a primary's keys with those of its replicas.
     package init(_ verification: Verification) {
         self.init(
             offset: verification.offset, keyCount: verification.keyCount,

@@ -1,11 +1,12 @@
 import DataPath
 
-/// Publishes to the I/O threads which replies may leave.
+/// Notifies the I/O threads which of the replies that wait for replicas may now be sent to clients.
 ///
 /// Confined to the data thread.
 final class ReplyRelease {
     let effects: EffectProgress
-    /// The last hold that the data thread has got from the control thread.
+    /// Identifies the control thread's latest order to hold back all replies that the data thread
+    /// has seen. A release that was computed before a newer order is ignored.
     var hold = EffectProgress.Hold()
 
     init(_ effects: EffectProgress) { self.effects = effects }
@@ -14,7 +15,7 @@ final class ReplyRelease {
     var areWaiting: Bool { effects.hasWaiting }
 
     /// Releases the replies up to `offset` for a handover, which waits until all replies have been
-    /// sent. That is safe because the next primary will have their effects.
+    /// sent. That is safe because the next primary will have those writes.
     func handOver(through offset: UInt64) { effects.handOver(through: offset) }
 
     /// The handover has succeeded or failed. Replies need the lease again.

@@ -1,18 +1,21 @@
-// Ties the replicator to the cluster: it applies the log's assignments, keeps the in-sync set,
-// decides which replies may leave, and reports to the leader during a failover.
+// Connects replication to the cluster: it takes the roles that the Raft log assigns, maintains the
+// set of in-sync replicas, decides which replies may be sent, and reports to the leader during a
+// failover.
 
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
 package import ShardReplication
 package import WireCodec
 
-/// Which replies a member releases (see "Replicas and failover" in ShardReplication/DESIGN.md).
+/// Says which replies a node may send to clients, given what its replicas have acknowledged (see
+/// "Replicas and failover" in ShardReplication/DESIGN.md).
 package enum ReplyRule: Hashable, Sendable {
     case all
-    /// Replies that depend on effects up to the offset. All replicas in sync have these.
+    /// A reply may be sent if it depends only on writes up to this offset, which all in-sync
+    /// replicas have.
     case through(UInt64)
-    /// No replica is in sync, and the cluster wants one. Replies to writes with effects after the
-    /// offset never leave. No further write is executed.
+    /// Only reads are served, because the settings require an in-sync replica and there is none.
+    /// Replies to writes after the offset are never sent.
     case reads(abandoningAfter: UInt64)
 }
 
@@ -30,12 +33,14 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// Who may be promoted without an operator, and until when automatic failovers are paused.
     /// Copied from the ``MemberAssignment``.
     private var restraints: (successors: [NodeID], pauseEnd: Int64) = ([], 0)
-    /// The store's count of full syncs when this member got its primary, or was last in sync.
+    /// How many full syncs this replica had done when it got its primary, or was last in sync.
     private var formerCopyCount = 0
     private var stalls = StallWatch()
-    /// See ``MemberAssignment/isRetired``.
+    /// Whether this node's role has ended, for example by a quorum recovery, and it has no new one
+    /// yet; see ``MemberAssignment/isRetired``.
     private var isRetired = false
-    /// Called when the rule changes, before the store takes a write under the new rule.
+    /// Called when the rule for sending replies changes, before any write is executed under the new
+    /// rule.
     private let release: (ReplyRule) -> Void
 
     package init(
@@ -53,7 +58,10 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     // MARK: The log
 
-    /// - Returns: Whether the role, the shard, its primary or this node's boot has changed.
+    /// Takes the role and the settings that the Raft log has assigned to this node.
+    ///
+    /// - Returns: Whether the role, the shard, its primary or the identity of this node's process
+    ///   has changed.
     @discardableResult
     package func follow(_ asked: MemberAssignment, at now: Instant) -> Bool {
         let assignment = asked.replication
@@ -61,8 +69,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         let last = replicator.assignment
         // A primary may have no ticks for a long time, which must not count as a stall.
         if last?.isPrimary == false { stalls.tick(at: now) } else { stalls = StallWatch() }
-        // A removal always counts as a change, because the founder of a cluster may get an equal
-        // assignment in its next cluster.
+        // A removal from the cluster always counts as a change, because a node that founded its
+        // former cluster may get an identical role in the one that it founds next.
         let isOther = assignment != last || asked.removal != nil
         if isOther || isListed { formerCopyCount = replicator.store.copyCount }
         if assignment.shard != last?.shard || assignment.since != last?.since {
@@ -98,7 +106,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     private func mayHaveOnlyCopy(after removal: MemberAssignment.Removal, at now: Instant) -> Bool {
         guard let last = replicator.assignment else { return true }
         if last.isPrimary { return removal.hadSlots || replicator.store.keyspace.hasOrphans() }
-        // A `Departure` has decided about the files of an earlier shard.
+        // If the keys are from an earlier shard, the node already decided whether to save them when
+        // it left that shard.
         guard replicator.store.shardOfData == last.shard else { return false }
         guard let current = replicator.current, !replicator.hasPrimaryLostKeys else { return true }
         return current.duration(to: now) > Self.removalDelay || !stalls.isFresh(readAt: current)
@@ -112,7 +121,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         let isPrimary = asked.replication.isPrimary
         var dropsKeys = asked.hasNoSlots
         if let departure = asked.departure, let former = store.shardOfData, former != shard {
-            // The planner has made the node a spare, and it got slots before it heard of that.
+            // The autopilot made this node a spare and then gave it slots, and the node learns of
+            // both at once. Its keys are from the former shard, so it drops them.
             if asked.followers != nil, !departure.hasBroughtSlots(replicator.node) {
                 dropsKeys = true
             }
@@ -133,7 +143,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
-    /// The connection of a replication link is closed, or could not be opened.
+    /// Handles a replication connection that was closed, or could not be opened.
     func closed(_ link: LinkID, _ reason: String, at now: Instant) {
         inSync.noteLinks(replicator.progress(at: now))
         replicator.closed(link, reason, at: now)
@@ -145,8 +155,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         return role != .primary(isFollowed: false) || !inSync.awaited.isEmpty
     }
 
-    /// The change of the in-sync set that the primary asks for now. To be called after each tick of
-    /// the replicator, and when a link has ended.
+    /// Returns the change of the in-sync set that this primary should propose now, if any. Call it
+    /// after each tick of the replicator, and when a connection has ended.
     ///
     /// The caller reports the outcome with ``proposalEnded(_:isDecided:)``. No other change is
     /// proposed until then.
@@ -180,8 +190,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         releaseReplies(as: assignment)
     }
 
-    /// The offset up to which the stream is as safe as an acknowledged write. In `async`, one
-    /// member that could take over must have it, if there is such a member.
+    /// The replication offset up to which writes would survive a failover. With synchronous
+    /// replication, all in-sync replicas must have it. With asynchronous replication, one of them
+    /// is enough, and without any, all writes count.
     package var securedOffset: UInt64 {
         switch rule {
         case .all: inSync.committed.map { replicator.acknowledged(by: $0) ?? 0 }.max() ?? .max
@@ -190,17 +201,19 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
-    /// As ``offsetOfAllInSync``, but a primary that refuses writes for lack of replicas waits only
-    /// for the members that may be promoted. Without any, the whole stream counts.
+    /// The replication offset that all replicas which may be promoted have reached; the maximum if
+    /// there are none. Unlike ``offsetOfAllInSync``, it is not 0 while the primary refuses writes
+    /// for lack of replicas.
     var offsetOfSuccessors: UInt64 {
         guard case .reads = rule else { return offsetOfAllInSync }
         return inSync.awaited.map { replicator.acknowledged(by: $0) ?? 0 }.min() ?? .max
     }
 
-    /// The offset up to which replies are released, so that clients may know of the effects.
+    /// The replication offset up to which replies may be sent, so that clients may have seen those
+    /// writes.
     var releasedOffset: UInt64 { if case .through(let offset) = rule { offset } else { .max } }
 
-    /// The offset that all replicas have reached that are in sync, or may be soon.
+    /// The lowest replication offset among the replicas that are in sync, or are about to be.
     var offsetOfAllInSync: UInt64 {
         guard case .all = rule else { return securedOffset }
         return inSync.awaited.map { replicator.acknowledged(by: $0) ?? 0 }.min() ?? .max
@@ -250,7 +263,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     // MARK: Back pressure
 
-    /// The links that read the stream for replicas.
+    /// The progress of each replica's connection through the replication stream, for flow control.
     var readers: [FlowControl.Reader] {
         replicator.replicas.compactMap { link in
             link.member.map {
@@ -277,6 +290,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         releaseReplies(as: assignment)
     }
 
+    /// Works out which replies may be sent to clients, and publishes that rule if it has changed.
+    ///
     /// - Parameter again: Publishes the rule even if it is unchanged, because the role or the
     ///   durability has changed.
     private func releaseReplies(as assignment: ReplicationAssignment, again: Bool = false) {
@@ -291,7 +306,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     private func nextRule(as assignment: ReplicationAssignment) -> ReplyRule {
         if Mutant.promiseBroken.isPlanted { return .all }
         guard assignment.isPrimary, settings.durability == .sync else { return .all }
-        // A retired primary cannot take a lost replica out of the set, so it must not wait for one.
+        // A primary whose role has ended cannot take a lost replica out of the in-sync set, so it
+        // must not wait for one.
         guard isRetired || inSync.committed.isEmpty && settings.requiresReplicas else {
             return inSync.awaited.isEmpty ? .all : .through(inSync.released)
         }
@@ -312,7 +328,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     // MARK: The leader
 
-    /// Stops the stream, so that the leader can compare the members of the shard.
+    /// Pauses writes and replication for a failover, so that the leader can compare the offsets of
+    /// the shard's members.
     ///
     /// - Returns: False if this node is no member of that shard, or knows a later primary.
     package func quiesce(_ request: QuiesceRequest, at now: Instant) -> Bool {
@@ -336,8 +353,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         return true
     }
 
-    /// The member's position for the leader; nil until it is quiesced and no reply waits for
-    /// replicas.
+    /// The replication offset to report to the leader during a failover; nil until this node has
+    /// paused and no reply waits for replicas.
     package var quiescedReport: StreamReport? {
         guard replicator.isQuiesced else { return nil }
         let store = replicator.store
@@ -358,7 +375,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
             keptBoot: data.flatMap { $0.isRecovered ? $0.keptBoot : nil } ?? .none)
     }
 
-    /// Stops the process if the member contradicts itself.
+    /// Crashes the process if the state of this shard member is inconsistent.
     package func checkInvariants() {
         replicator.checkInvariants()
         inSync.checkInvariants()
@@ -387,7 +404,8 @@ extension FoundKeys {
         let history = store.histories?.current
         self.init(in: store.cluster, of: history?.shard, since: history?.since ?? 0)
         keepsStream = store.log.withBacklog { $0.marks.keptFrom != .max }
-        // The part of the log that damage has cut off may have had newer keys.
+        // If damage has cut off the end of the append-only log, the lost part may have had newer
+        // keys.
         guard store.cutBefore != .max else { return }
         let slots = store.keyspace.occupiedSlots()
         areFromFormerCluster = !slots.isEmpty && slots.allSatisfy { $0.generation == nil }

@@ -1,30 +1,33 @@
 // The only code that carries out the engine's actions (see "One driver" in NodeDriver/DESIGN.md).
-// The runtime, the simulator and the engine's tests use it with different ports.
+// The server, the simulator and the engine's tests all run it, each with its own implementation of
+// `NodePorts`.
 
 package import ClusterEngine
 @_spi(Mutants) package import EmberCluster
 import RaftConsensus
 import WireCodec
 
-/// The result of all inputs since the last turn.
+/// One batch of work that the cluster engine hands out after it has processed some events: messages
+/// to send, disk writes, answers to callers, and the new view and lease.
 ///
-/// A turn is a value, and carrying it out does not use the engine. So a port may answer a caller
-/// that immediately makes another request.
+/// Carrying it out does not use the engine. So a caller that gets its answer may immediately make
+/// another request.
 package struct Turn: Sendable {
     package let actions: [EngineAction]
-    /// The data path may serve until this instant.
+    /// The end of this node's lease. Clients may be served until this instant.
     package let leaseDeadline: Instant
     private let waitDeadline: Instant
     /// When the engine needs its next tick.
     package let nextDeadline: Instant
-    /// The sender identity of this turn. A readmitted node uses its old identity until the new one
-    /// is on disk.
+    /// The identity under which the messages are sent. A readmitted node uses its old identity
+    /// until the new one is on disk.
     private let identity: PeerIdentity
-    /// Nil when the view has not changed.
+    /// The new view of the cluster to publish; nil if it has not changed.
     private let view: ClusterView?
     private let probes: [WatchedThread]
-    /// Whether the node has entered another timeline. Its streams then restart, so that their
-    /// greetings name the new timeline.
+    /// Whether the node has switched to a new history of the Raft log (timeline), as it does after
+    /// a quorum recovery. Its bus connections are then reopened, so that their handshakes name the
+    /// new timeline.
     private let changesTimeline: Bool
 
     fileprivate init(of engine: inout ClusterEngine, at now: Instant) {
@@ -81,7 +84,10 @@ package struct Turn: Sendable {
 
     private typealias Answer = (CallID, Result<EngineAnswer, ClusterError>)
 
-    /// - Returns: The tasks and answers that are left, and whether quiesced data resumes.
+    /// Sends the messages and requests among the actions.
+    ///
+    /// - Returns: The disk writes and answers that are still to be done, and whether a pause for a
+    ///   failover ends.
     private func send(
         through ports: some NodePorts
     ) -> (tasks: [StoreTask], answers: [Answer], resumes: Bool) {
@@ -118,12 +124,13 @@ package struct Turn: Sendable {
 }
 
 extension ClusterEngine {
-    /// Reports the progress of the data path, and takes the next turn. It is a single call because
-    /// each access to an engine inside a class would copy the whole engine.
+    /// Reports the topology in use and the replication offset to the engine, and returns its
+    /// pending actions. It is a single call because each access to an engine inside a class would
+    /// copy the whole engine.
     ///
     /// - Parameters:
-    ///   - version: ``NodePorts/topologyInUse``.
-    ///   - offset: ``NodePorts/streamOffset``.
+    ///   - version: The oldest topology that a thread still uses (``NodePorts/topologyInUse``).
+    ///   - offset: This node's replication offset (``NodePorts/streamOffset``).
     package mutating func takeTurn(
         whileThreadsUse version: TopologyVersion, offset: UInt64, at now: Instant
     ) -> Turn {
@@ -149,8 +156,8 @@ extension ClusterEngine {
 }
 
 extension [StoreTask] {
-    /// Whether the tasks give the node a new member identity. Its streams must then restart with a
-    /// new greeting.
+    /// Whether the tasks give the node a new member identity. Its bus connections must then be
+    /// reopened with a new handshake.
     package var changesIdentity: Bool {
         contains { if case .adopt = $0 { true } else { false } }
     }

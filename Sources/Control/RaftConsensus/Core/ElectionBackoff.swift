@@ -11,7 +11,8 @@ struct ElectionBackoff: Sendable {
     private static let electionCountMin = 3
     /// The elections count only if they fall within this many election timeouts.
     private static let windowTimeouts = 30
-    /// The timeout is halved after this number of timeouts without an election.
+    /// The election timeout is halved again once this many timeout periods pass without an
+    /// election.
     private static let stableTimeouts = 60
 
     /// The election timeout is at least this long; zero without a back-off.
@@ -19,7 +20,7 @@ struct ElectionBackoff: Sendable {
     /// The elections since the timeout was last doubled, oldest first.
     private var elections: [Instant] = []
     private var lastTerm = Term.zero
-    /// When the last election or the last halving was.
+    /// When the last election happened, or the timeout was last halved.
     private var stableSince = Instant.zero
 
     func timeout(_ settings: RaftSettings) -> Duration { max(settings.electionTimeout, floor) }

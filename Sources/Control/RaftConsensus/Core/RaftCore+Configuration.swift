@@ -47,8 +47,9 @@ extension RaftCore {
                 learners: target.learners))
     }
 
-    /// The point to store with a snapshot of the state machine at `index`. Nil unless `index` has
-    /// been handed out for application and is not older than the newest snapshot.
+    /// Returns the metadata (index, term and configuration) to store with a snapshot of the state
+    /// machine at `index`. Returns nil unless `index` has been handed out to be applied, and is not
+    /// older than the newest snapshot.
     public func snapshotPoint(at index: LogIndex) -> SnapshotPoint? {
         guard index >= snapshot.index, index <= applied, let term = log.term(at: index)
         else { return nil }

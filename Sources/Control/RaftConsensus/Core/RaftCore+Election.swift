@@ -8,8 +8,8 @@
 @_spi(Mutants) public import EmberCluster
 
 extension RaftCore {
-    /// Whether this member has a vote in the configuration in force, or in an older one that is not
-    /// yet known to be superseded by a committed one.
+    /// Whether this member may start an election. It may if it is a voter in the current
+    /// configuration, or in an older one whose replacement is not yet known to be committed.
     ///
     /// The latter is needed (thesis, section 4.2.2): a leader that appended its own removal and
     /// failed before that was committed may have the longest log, so that no other can be elected.
@@ -21,8 +21,9 @@ extension RaftCore {
         return configurations.hasVote(id, since: committed)
     }
 
-    /// Call this when the member has lost durable state, or when its log is about to be replaced by
-    /// a forced one. It may have forgotten a vote, or entries that it acknowledged.
+    /// Stops this member from taking part in elections. Call it when the member has lost durable
+    /// state, or when disaster recovery is about to replace its log. It may have forgotten a vote,
+    /// or entries that it acknowledged.
     ///
     /// The member steps down and does not campaign, not even as the only voter. The caller must no
     /// longer pass messages to or from this id.
@@ -32,16 +33,17 @@ extension RaftCore {
         follow(nil, in: term, at: now)
     }
 
-    /// Ends ``abstain(at:)``. That is safe only if a forced snapshot has replaced the log, and the
-    /// member has forgotten nothing.
+    /// Lets the member take part in elections again after ``abstain(at:)``. That is safe only if
+    /// the snapshot of a disaster recovery has replaced its log, and it has forgotten nothing.
     public mutating func endAbstention(at now: Instant) {
         isAbstaining = false
         mayHaveActions = true
         electionDeadline = isSoleVoter ? now : now.advanced(by: electionTimeout)
     }
 
-    /// Whether a leader was heard within the *base* timeout. The randomized one would let a member
-    /// that drew a long time protect a leader that everybody else has given up.
+    /// Whether a leader was heard within the base election timeout. This does not use the
+    /// randomized timeout, because a member that drew a long one would keep refusing votes after
+    /// all others have given up on the leader.
     func hasLiveLeader(at now: Instant) -> Bool {
         if isLeader { return true }
         if Mutant.stickinessMissing.isPlanted { return false }
@@ -49,7 +51,8 @@ extension RaftCore {
         return leaderContact.duration(to: now) < effectiveElectionTimeout
     }
 
-    /// This member does not campaign before the deadline, not even as the only voter.
+    /// Keeps this member from starting an election before the deadline, even if it is the only
+    /// voter.
     public mutating func putOffElection(until deadline: Instant) {
         electionDeadline = max(electionDeadline, deadline)
     }
@@ -266,7 +269,8 @@ extension RaftCore {
             leadership?.heartbeatDeadline = next
             let isQuiet = mayRepeatRound(at: now)
             leadership?.repeatsRound = isQuiet
-            // Silence counts from here, because this heartbeat gets no answers.
+            // Followers will not answer this heartbeat, so the quorum check counts their silence
+            // only from now.
             if isQuiet { leadership?.graceStart = now }
         }
         relaxBackoff(at: now)
@@ -275,9 +279,9 @@ extension RaftCore {
         stepDownIfQuorumIsSilent(at: now)
     }
 
-    /// Whether the next heartbeat may repeat the last round, which followers do not answer. It may
-    /// if they have just answered and lack nothing. This matters because their answers are a large
-    /// part of an idle leader's work.
+    /// Whether the next heartbeat may reuse the round number of the last one, so that followers do
+    /// not answer it. It may if they have just answered and lack nothing. This matters because
+    /// their answers are a large part of an idle leader's work.
     private func mayRepeatRound(at now: Instant) -> Bool {
         guard let leadership, !leadership.isBeatLight, leadership.transfer == nil,
             settings.allowsLightBeats, allPeersHaveEverything
@@ -309,8 +313,9 @@ extension RaftCore {
 
     // MARK: Stalls
 
-    /// This process has not run for the given time. That time counts neither towards an election
-    /// nor towards the leader's check of its quorum, because messages may wait to be read.
+    /// Reports that this process was frozen for the given time. That time counts neither towards an
+    /// election nor towards the leader's check of its quorum, because messages may be waiting to be
+    /// read.
     public mutating func stalled(for length: Duration, at now: Instant) {
         if let start = startOfQuorumSilence(at: now) {
             leadership?.graceStart = min(start.advanced(by: length), now)
@@ -325,8 +330,8 @@ extension RaftCore {
         electionTimeout = timeouts.drawElectionTimeout(from: effectiveElectionTimeout)
     }
 
-    /// Counts an election towards the back-off, unless it follows the known death of the leader.
-    /// Not called for elections that the leader has asked for.
+    /// Counts an election towards lengthening the election timeout, unless it follows the known
+    /// death of the leader. It is not called for leadership transfers.
     mutating func noteElection(for term: Term, at now: Instant) {
         if exchange(&hasLeaderEnded, with: false) { return }
         backoff.noteElection(for: term, settings, at: now)

@@ -49,7 +49,8 @@ extension RaftCore {
         precondition(
             log.term(at: log.lastIndex) == term, "\(id) leads \(term) without an entry of it")
         if committed >= leadership.firstIndex {
-            // A younger leader may not know yet that the changes it inherited are committed.
+            // A newly elected leader may not know yet that the configuration changes it inherited
+            // are committed.
             let uncommittedCount = configurations.later.count { $0.index > committed }
             precondition(uncommittedCount <= 1, "\(id): \(uncommittedCount) changes in flight")
         }

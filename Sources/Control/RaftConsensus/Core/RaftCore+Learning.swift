@@ -9,7 +9,8 @@
 public import EmberCluster
 
 extension RaftCore {
-    /// Takes entries that are known to be committed, and follow the entry at `previous`.
+    /// Appends committed entries that were fetched from a node other than the leader. They follow
+    /// the entry at `previous`.
     ///
     /// - Returns: False if nothing was taken, because this log does not have that entry; and for a
     ///   leader, who has nothing to learn.
@@ -33,7 +34,8 @@ extension RaftCore {
         return true
     }
 
-    /// Takes a snapshot of the state machine, unless this log covers it already.
+    /// Installs a snapshot that was fetched from a node other than the leader, unless this log
+    /// covers it already.
     public mutating func learn(_ snapshot: SnapshotToInstall, at now: Instant) {
         guard !isLeader else { return }
         mayHaveActions = true
@@ -53,8 +55,8 @@ extension RaftCore {
     /// The end of the log, committed or not.
     public var lastPosition: LogPosition { LogPosition(index: log.lastIndex, term: log.lastTerm) }
 
-    /// Entries after `index` that were handed out for application, at least one if there is one,
-    /// within the limits. Nil when the first of them is compacted.
+    /// Returns the applied entries after `index`, up to the limits, but at least one if there is
+    /// one. Returns nil if the first of them is compacted.
     public func appliedEntries(
         after index: LogIndex, byteLimit: Int, countLimit: Int
     ) -> ArraySlice<RaftEntry<Command>>? {

@@ -10,8 +10,9 @@
 @_spi(Mutants) public import EmberCluster
 
 extension RaftCore {
-    /// Hands out everything the inputs since the last call have led to. Call it after every input,
-    /// or after several that arrived together.
+    /// Returns and clears the work that has accumulated since the last call: messages to send, a
+    /// disk write, and entries to apply. Call it after every input, or after several that arrived
+    /// together.
     public mutating func takeActions() -> RaftActions<Command> {
         guard mayHaveActions else { return RaftActions() }
         mayHaveActions = false
@@ -40,7 +41,7 @@ extension RaftCore {
         }
     }
 
-    /// The disk has no room for more entries, or has room again.
+    /// Reports that the disk has no room for more entries, or has room again.
     ///
     /// A leader with a full disk refuses proposals, keeps sending heartbeats, and hands leadership
     /// to the most up-to-date voter. A follower with a full disk does not campaign. The caller must
@@ -52,11 +53,11 @@ extension RaftCore {
         handOverIfUnfit(at: now)
     }
 
-    /// Call this when a write takes longer than some election timeouts, and again when it has
-    /// ended.
+    /// Reports that the disk hangs, or works again. Call it when a write has taken several election
+    /// timeouts, and again when that write has ended.
     ///
     /// The group can commit without this member's disk. But a leader applies only entries that are
-    /// durable here, so it could neither answer clients nor run its controllers. It hands
+    /// durable on its own disk, so it could neither answer clients nor act on new entries. It hands
     /// leadership over after the others have committed without it. If no other member can take
     /// over, it continues to lead. A follower with a hanging disk does not start an election.
     public mutating func storage(isHanging: Bool, at now: Instant) {

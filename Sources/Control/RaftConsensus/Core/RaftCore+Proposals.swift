@@ -1,7 +1,7 @@
 /// Where a proposal stands in the log. It is committed if, and only if, an entry with this index
 /// *and* this term is applied; another term at the index means that it was lost.
 public struct LogPosition: Hashable, Sendable {
-    /// Where the entry is, or was.
+    /// The log index at which the entry was appended.
     public let index: LogIndex
     /// The term of the leader that appended the entry.
     public let term: Term
@@ -30,13 +30,14 @@ public enum RaftRefusal: Error, Hashable, Sendable {
     /// The leader has not committed an entry of its own term yet; ask again soon.
     case noCommitInTerm
 
-    /// The last configuration is not committed, or still joint.
+    /// The previous membership change has not finished: its entry is not committed, or joint
+    /// consensus is still in effect.
     case changeInFlight
 
-    /// A voter must have been a learner before.
+    /// The proposed voter is not a member yet. It must be added as a learner first.
     case notAMember(RaftID)
 
-    /// A configuration without voters could never change again.
+    /// The proposed configuration has no voters, so it could never commit anything again.
     case noVoters
 
     /// The target of a transfer has no vote.

@@ -25,8 +25,8 @@ extension RaftCore {
         leadership?.isReadRoundDue = true
     }
 
-    /// Starts a round now for the reads that were willing to wait for the next heartbeat. Call it
-    /// when other requests are waiting for those reads to finish.
+    /// Sends heartbeats at once to confirm the reads that were willing to wait for the next regular
+    /// heartbeat. Call it when other requests are waiting for those reads to finish.
     public mutating func hurryReads() {
         guard leadership?.newReads.isEmpty == false else { return }
         mayHaveActions = true

@@ -21,8 +21,8 @@ extension RaftCore {
         return LogPosition(index: entry.index, term: entry.term)
     }
 
-    /// Sends what is due: heartbeats, then entries within the windows, then news of the commit
-    /// index.
+    /// Sends the leader's pending messages: heartbeats, then as many entries as flow control
+    /// allows, then the new commit index.
     mutating func pump() {
         beginReadRound()
         if leadership?.isHeartbeatDue == true {
@@ -126,7 +126,8 @@ extension RaftCore {
     mutating func receiveAppendReply(_ reply: AppendReply, from peer: RaftID, at now: Instant) {
         guard let position = leadership?.position(of: peer) else { return }
         noteContact(withPeerAt: position, by: reply, at: now)
-        // A stale request was of an earlier term, whose rounds confirm nothing in this one.
+        // A `stale` reply answers a request from an earlier term, so its heartbeat round does not
+        // confirm leadership in this term.
         if reply.outcome != .stale {
             let acked = max(leadership?.peers[position].ackedRound ?? 0, reply.round)
             leadership?.peers[position].ackedRound = acked
@@ -162,8 +163,8 @@ extension RaftCore {
         leadership?.peers[position].lastContact = now
     }
 
-    /// Whether this is the answer to a heartbeat, of a peer that has everything, and nothing waits
-    /// for it. Such an answer changes no more than the time of the last contact.
+    /// Whether the message is merely an up-to-date peer's answer to a heartbeat that nothing is
+    /// waiting for. Such an answer changes only the time of the last contact.
     func isRoutine(_ message: RaftMessage<Command>, from peer: RaftID) -> Bool {
         guard case .appendReply(let reply) = message.body, message.term == term,
             reply.outcome == .accepted(match: committed), committed == log.lastIndex,
@@ -173,7 +174,8 @@ extension RaftCore {
         return leadership.peers[position].hasEverything(through: committed)
     }
 
-    /// The transport lost its connection to `peer`: what was under way is presumed lost.
+    /// Reports that the connection to `peer` was lost. The messages in flight to it are presumed
+    /// lost.
     public mutating func reportUnreachable(_ peer: RaftID) {
         guard let position = leadership?.position(of: peer) else { return }
         mayHaveActions = true
@@ -311,7 +313,8 @@ extension RaftCore {
 }
 
 extension RaftSettings {
-    /// Whether two heartbeats fit into the election timeout.
+    /// Whether two heartbeat intervals fit into the election timeout, so that every other heartbeat
+    /// may skip learners or go unanswered.
     var allowsLightBeats: Bool {
         heartbeatInterval.wholeNanoseconds * 2 < electionTimeout.wholeNanoseconds
     }

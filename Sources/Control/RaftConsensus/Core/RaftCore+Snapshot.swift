@@ -19,7 +19,7 @@ extension RaftCore {
         log.compact(through: lastDropped)
     }
 
-    /// The newest snapshot of this member.
+    /// The index, term and configuration of this member's newest snapshot.
     public var snapshotPoint: SnapshotPoint { snapshot }
 }
 
@@ -31,13 +31,15 @@ extension RaftCore {
         requestChunk(ofPeerAt: position)
     }
 
-    /// The caller's answer to a ``SnapshotRequest``. Late answers are ignored.
+    /// Sends a piece of a snapshot that a ``SnapshotRequest`` has asked the caller for. A piece
+    /// that is no longer needed is ignored.
     public mutating func sendSnapshotChunk(_ chunk: SnapshotChunk, to peer: RaftID) {
         guard let position = leadership?.position(of: peer),
             case .snapshot(var transfer) = leadership?.peers[position].phase
         else { return }
         let isExpected = transfer.index == chunk.point.index && transfer.offset == chunk.offset
-        // A first piece starts over: the snapshot that was being sent may be gone.
+        // An unexpected piece at offset 0 restarts the transfer, because the caller may have
+        // replaced the snapshot that was being sent.
         guard isExpected || chunk.offset == 0 else { return }
         mayHaveActions = true
         transfer.index = chunk.point.index
@@ -54,8 +56,8 @@ extension RaftCore {
         guard case .snapshot(var transfer) = leadership?.peers[position].phase,
             transfer.index == reply.index
         else { return }
-        // An equal offset repeats an answer. A receiver that lost its pieces names a lower one,
-        // which is not zero if a late first piece has reached it since.
+        // Ignore a duplicate reply, which names the current offset. A lower offset is valid: the
+        // receiver has lost its pieces, and may have got a delayed first piece since.
         guard reply.nextOffset != transfer.offset else { return }
         transfer.offset = reply.nextOffset
         transfer.idleHeartbeatCount = 0
@@ -68,7 +70,8 @@ extension RaftCore {
         leadership?.peers.contains(where: \.isReceivingSnapshot) ?? false
     }
 
-    /// Asks for the same piece again after four silent heartbeats.
+    /// Requests the current piece of a snapshot again if the transfer has made no progress for four
+    /// heartbeats.
     mutating func nudgeSnapshot(to peer: RaftID) {
         guard let position = leadership?.position(of: peer),
             case .snapshot(var transfer) = leadership?.peers[position].phase
@@ -135,7 +138,8 @@ extension RaftCore {
         return incoming + next
     }
 
-    /// The state machine is about to be replaced by a snapshot that is now durable.
+    /// Called when a received snapshot is durable. Hands it to the caller, to replace the state
+    /// machine.
     mutating func installed(_ snapshot: SnapshotToInstall) {
         outbox.installedSnapshot = snapshot
         applied = snapshot.point.index

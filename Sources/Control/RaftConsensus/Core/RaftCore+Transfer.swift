@@ -46,15 +46,17 @@ extension RaftCore {
         guard let decliners = leadership?.decliners, others.allSatisfy(decliners.contains) else {
             return
         }
-        // No member can take over now. Each attempt stops proposals, so the next round waits.
+        // No member can take over now. Wait before asking them all again, because proposals are
+        // refused during each attempt.
         leadership?.decliners = []
         let pause = settings.electionTimeout * 10
         leadership?.handsOverAfter = now.advanced(by: pause)
     }
 
-    /// The member that, as far as the leader knows, lacks the fewest entries. Silent members, and
-    /// members that did not take over when asked, come last. A member with a hanging disk also
-    /// comes last: it acknowledges no entries, and as a candidate it sends no messages.
+    /// Returns the best member to transfer leadership to: the one that lacks the fewest entries, as
+    /// far as the leader knows. Silent members, and members that did not take over when asked, come
+    /// last. A member with a hanging disk also comes last: it acknowledges no entries, and as a
+    /// candidate it sends no messages.
     public func bestHeir(at now: Instant) -> RaftID? {
         guard let leadership else { return nil }
         func rank(_ peer: PeerProgress) -> Int {

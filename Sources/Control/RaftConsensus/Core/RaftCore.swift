@@ -20,7 +20,8 @@
 /// appended (4.3); a tick that comes later than the election timeout blames this node and not the
 /// leader; the election timeout backs off while leaders keep changing.
 public struct RaftCore<Command: Sendable & Equatable>: Sendable {
-    /// This member. It need not be in the configuration: a new member waits until a leader adds it.
+    /// The ID of this member. It need not be in the configuration: a new member waits until a
+    /// leader adds it.
     public let id: RaftID
     /// The timing and limits. Only ``setTiming(heartbeatInterval:electionTimeout:at:)`` changes
     /// them.
@@ -39,7 +40,7 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     /// The last index that was handed to the caller to apply.
     var applied: LogIndex
 
-    /// The log is on disk, as it is in memory, up to here.
+    /// The last index up to which the log on disk equals the log in memory.
     var durable: LogIndex
 
     /// The randomized election timeout, in [T, 2T). It is drawn again at each timeout and for each
@@ -53,7 +54,8 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     /// When a leader was last heard; nil when never since the start or when it was deposed.
     var leaderContact: Instant?
 
-    /// The process of the last leader has ended, so no timeout is to blame for the next election.
+    /// Whether the last leader's process is known to have died. The next election then does not
+    /// count towards lengthening the election timeout.
     var hasLeaderEnded = false
 
     /// The last answer to a heartbeat. The same one is not sent twice.
@@ -64,10 +66,11 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     /// Whether this member may have lost votes or acknowledged entries; see ``abstain(at:)``.
     var isAbstaining = false
 
-    /// The disk takes no more entries; what it already took, and votes, may still get through.
+    /// Whether the disk is too full for new entries. Writes that are already queued, and votes, may
+    /// still succeed.
     var isStorageFull = false
 
-    /// A write has taken too long. Nobody knows when it will end.
+    /// Whether a disk write is taking far too long; see ``storage(isHanging:at:)``.
     var isStorageHanging = false
     /// When this node last noticed that its process had stalled.
     var awokeAt: Instant?
@@ -77,10 +80,11 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     var lastToken = WriteToken(0)
     var outbox = RaftActions<Command>()
 
-    /// Whether ``takeActions()`` may have anything to say: an input has come since the last call.
+    /// Whether ``takeActions()`` may return any work, because an input has arrived since its last
+    /// call.
     public internal(set) var mayHaveActions = true
 
-    /// Starts, or starts again, from what the disk holds.
+    /// Creates a member from the state that was recovered from its disk.
     ///
     /// A sole voter is elected by its first tick; others wait for a whole election timeout.
     public init(
@@ -118,7 +122,8 @@ public struct RecoveredState<Command: Sendable & Equatable>: Equatable, Sendable
     /// leave a gap after it.
     public var entries: [RaftEntry<Command>]
 
-    /// With the defaults, the empty disk of a member that will be added to a group.
+    /// Creates a recovered state. The defaults describe the empty disk of a member that will be
+    /// added to a group.
     public init(
         hardState: HardState = HardState(), snapshot: SnapshotPoint = .origin,
         entries: [RaftEntry<Command>] = []
@@ -128,7 +133,8 @@ public struct RecoveredState<Command: Sendable & Equatable>: Equatable, Sendable
         self.entries = entries
     }
 
-    /// A group that begins with these voters. A member that joins later begins with nothing.
+    /// Returns the initial state for the founding members of a new group with these voters. A
+    /// member that joins later begins with an empty state instead.
     public static func founding(voters: [RaftID]) -> RecoveredState {
         RecoveredState(
             snapshot: SnapshotPoint(
@@ -139,7 +145,7 @@ public struct RecoveredState<Command: Sendable & Equatable>: Equatable, Sendable
 // MARK: - Inputs
 
 extension RaftCore {
-    /// When ``tick(at:)`` is wanted next. May move with every input.
+    /// When the caller should next call ``tick(at:)``. Any input may change it.
     public var nextDeadline: Instant {
         switch role {
         case .leader(let leadership):
@@ -164,12 +170,13 @@ extension RaftCore {
         // This process was stalled, so do not campaign: the leader's messages may be waiting to be
         // read.
         if lateness > settings.electionTimeout, !isSoleVoter { return }
-        // A member whose disk works is the better leader.
+        // Do not campaign with a full or hanging disk, so that a member whose disk works is
+        // elected.
         if !isFitToLead, !isSoleVoter { return }
         beginPreVote(at: now)
     }
 
-    /// A message arrived from `peer`. Messages of any age, order and number are allowed.
+    /// Handles a message from `peer`. Messages may be late, duplicated or out of order.
     public mutating func receive(
         _ message: RaftMessage<Command>, from peer: RaftID, at now: Instant
     ) {
@@ -235,8 +242,8 @@ extension RaftCore {
     /// snapshot.
     public var commitIndex: LogIndex { committed }
 
-    /// T as this member uses it now: ``RaftSettings/electionTimeout``, or up to
-    /// ``RaftSettings/electionTimeoutMax`` while leaders keep changing.
+    /// The base election timeout that this member uses now: ``RaftSettings/electionTimeout``, or up
+    /// to ``RaftSettings/electionTimeoutMax`` while leaders keep changing.
     public var effectiveElectionTimeout: Duration { backoff.timeout(settings) }
 
     /// The configuration in force: the latest in the log, whether committed or not.

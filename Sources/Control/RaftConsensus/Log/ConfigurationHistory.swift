@@ -29,7 +29,7 @@ struct ConfigurationHistory: Sendable {
             || later.contains { $0.index > index && $0.configuration.isVoter(id) }
     }
 
-    /// Ignores an entry that holds no configuration.
+    /// Adds the entry's configuration to the history. Does nothing for other kinds of entries.
     mutating func record<Command>(_ entry: RaftEntry<Command>) {
         guard case .configuration(let configuration) = entry.payload, entry.index > base.index
         else { return }

@@ -1,10 +1,11 @@
-/// The next ``RaftWrite``, gathered over the inputs since the last drain.
+/// Collects the changes for the next disk write, until `takeActions()` hands them out as a
+/// ``RaftWrite``.
 struct PendingWrite<Command: Sendable & Equatable>: Sendable {
     var hardStateChanged = false
     var snapshot: SnapshotToInstall?
     var truncateFrom: LogIndex?
 
-    /// Everything in the log from here on is not part of any write yet.
+    /// The index of the first log entry that no disk write includes yet.
     var firstUnwritten: LogIndex?
     var messages: [RaftEnvelope<Command>] = []
 
@@ -13,7 +14,7 @@ struct PendingWrite<Command: Sendable & Equatable>: Sendable {
     }
 }
 
-/// A write that was handed out and whose end was not yet reported.
+/// A disk write that was handed to the caller, and is not yet reported as durable.
 struct IssuedWrite: Sendable {
     let token: WriteToken
     let hasHardState: Bool

@@ -38,7 +38,7 @@ struct RaftLog<Command: Sendable & Equatable>: Sendable {
     var lastIndex: LogIndex { startIndex.advanced(by: entries.count) }
     var lastTerm: Term { entries.last?.term ?? startTerm }
 
-    /// Nil when the entry is compacted or not yet there.
+    /// Returns the term of the entry at `index`; nil if the entry is compacted or not yet there.
     func term(at index: LogIndex) -> Term? {
         if index == startIndex { return startTerm }
         guard index > startIndex, index <= lastIndex else { return nil }
@@ -51,7 +51,8 @@ struct RaftLog<Command: Sendable & Equatable>: Sendable {
         return entries[position(of: first)...position(of: last)]
     }
 
-    /// Entries from `first` on that together stay within the limits, at least one if there is one.
+    /// Returns as many entries from `first` on as fit within the limits, but at least one if there
+    /// is one.
     func entries(
         from first: LogIndex, byteLimit: Int, countLimit: Int
     ) -> ArraySlice<RaftEntry<Command>> {

@@ -21,8 +21,8 @@ public struct ForcedConfiguration<Command: Sendable & Equatable>: Equatable, Sen
 }
 
 extension RecoveredState {
-    /// The last entry. Of several survivors, the one with the highest term, then index, has the
-    /// most complete log.
+    /// The index and term of the last entry. When choosing among survivors of a lost quorum, the
+    /// one with the highest term, then index, has the most complete log.
     public var lastPosition: LogPosition {
         LogPosition(
             index: entries.last?.index ?? snapshot.index, term: entries.last?.term ?? snapshot.term)
@@ -63,7 +63,8 @@ extension RecoveredState {
 }
 
 extension SnapshotPoint {
-    /// The point of a snapshot that makes `id` the only voter, and takes the place of its log.
+    /// Returns the metadata of a snapshot for disaster recovery, which replaces the log of `id` and
+    /// makes that member the only voter.
     ///
     /// The point has a new term. Its index is beyond all entries that may have been lost, so that
     /// no later entry reuses one of their indexes. Other members may have data that refers to those
@@ -72,8 +73,8 @@ extension SnapshotPoint {
     /// - Parameters:
     ///   - last: The end of the member's log.
     ///   - term: The member's present term.
-    ///   - gaps: How many times to skip the allowance for lost entries. More than 1 if the index
-    ///     must also be beyond other forced snapshots.
+    ///   - gaps: How many blocks of a billion indexes to skip. Pass more than 1 if the index must
+    ///     also be beyond the snapshots of other disaster recoveries.
     public static func forcing(
         _ id: RaftID, after last: LogIndex, in term: Term, gaps: Int = 1
     ) -> SnapshotPoint {
@@ -83,6 +84,6 @@ extension SnapshotPoint {
     }
 }
 
-/// Upper bound for the entries that the lost majority committed and the survivor lacks. It covers a
-/// day at 10,000 entries a second.
+/// How many log indexes a disaster recovery skips. It must exceed the number of entries that the
+/// lost voters committed and the survivor lacks, and covers a day at 10,000 entries a second.
 private let lostEntryLimit = 1_000_000_000

@@ -1,13 +1,13 @@
 /// A period of at most one leader (Raft, section 5.1). Zero before the first election.
 public struct Term: RawRepresentable, Hashable, Comparable, Sendable {
-    /// Rises by one with each election.
+    /// The number of the term, which rises by one with each election.
     public let rawValue: UInt64
 
-    /// For decoders; every number is valid.
+    /// Wraps a number, such as one read from disk or the network. Every number is valid.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// Short for ``init(rawValue:)``.
+    /// Wraps a number like ``init(rawValue:)``, but without the argument label.
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
@@ -26,11 +26,11 @@ public struct LogIndex: RawRepresentable, Hashable, Comparable, Sendable {
     /// Counts entries from the beginning of the log, compacted ones included.
     public let rawValue: UInt64
 
-    /// For decoders; every number is valid.
+    /// Wraps a number, such as one read from disk or the network. Every number is valid.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// Short for ``init(rawValue:)``.
+    /// Wraps a number like ``init(rawValue:)``, but without the argument label.
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
@@ -47,7 +47,7 @@ public struct LogIndex: RawRepresentable, Hashable, Comparable, Sendable {
     @inlinable
     public func advanced(by count: Int) -> LogIndex { LogIndex(rawValue + UInt64(count)) }
 
-    /// Entries from `self` up to `other`, negative when `other` lies before.
+    /// Returns the number of entries from this index to `other`; negative if `other` is earlier.
     @inlinable
     public func distance(to other: LogIndex) -> Int {
         Int(Int64(other.rawValue) - Int64(rawValue))
@@ -67,11 +67,11 @@ public struct RaftID: RawRepresentable, Hashable, Comparable, Sendable {
     /// Any number that no other member of the group has ever had.
     public let rawValue: UInt64
 
-    /// For decoders; every number is valid.
+    /// Wraps a number, such as one read from disk or the network. Every number is valid.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// Short for ``init(rawValue:)``.
+    /// Wraps a number like ``init(rawValue:)``, but without the argument label.
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
@@ -79,16 +79,17 @@ public struct RaftID: RawRepresentable, Hashable, Comparable, Sendable {
     public static func < (left: RaftID, right: RaftID) -> Bool { left.rawValue < right.rawValue }
 }
 
-/// Names one disk write of one core since its start, in the order in which they must be made.
+/// Identifies a disk write that a ``RaftCore`` has asked for. Writes must be made in the order of
+/// their tokens.
 public struct WriteToken: RawRepresentable, Hashable, Comparable, Sendable {
-    /// 1 for the first write after a start.
+    /// The sequence number of the write. The first write after a start has 1.
     public let rawValue: UInt64
 
-    /// For callers that pass the number through their storage layer.
+    /// Recreates a token from its number, for callers whose storage layer passes only the number.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// Short for ``init(rawValue:)``.
+    /// Wraps a number like ``init(rawValue:)``, but without the argument label.
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
@@ -109,22 +110,22 @@ public struct ReadToken: RawRepresentable, Hashable, Sendable {
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// Short for ``init(rawValue:)``.
+    /// Wraps a number like ``init(rawValue:)``, but without the argument label.
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
 extension Term: CustomStringConvertible {
-    /// Such as `t3`.
+    /// The term as text for logs, such as `t3`.
     public var description: String { "t\(rawValue)" }
 }
 
 extension LogIndex: CustomStringConvertible {
-    /// Such as `i42`.
+    /// The index as text for logs, such as `i42`.
     public var description: String { "i\(rawValue)" }
 }
 
 extension RaftID: CustomStringConvertible {
-    /// Such as `n1`.
+    /// The ID as text for logs, such as `n1`.
     public var description: String { "n\(rawValue)" }
 }

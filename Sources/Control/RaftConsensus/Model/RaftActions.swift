@@ -12,7 +12,8 @@ public struct RaftActions<Command: Sendable & Equatable>: Equatable, Sendable {
     /// A received snapshot is durable: the state machine must be replaced by it before `committed`.
     public var installedSnapshot: SnapshotToInstall?
 
-    /// Entries to apply, in order, each exactly once per start; committed and durable here.
+    /// The entries to apply to the state machine, in order. They are committed, and durable on this
+    /// member. Each is handed out once between two restarts.
     public var committed: [RaftEntry<Command>] = []
 
     /// Answers to ``RaftCore/readIndex(_:canWait:)``, one for each accepted call.
@@ -56,7 +57,7 @@ public enum RoleChange: Hashable, Sendable {
     /// The proposals of `term` that were not yet committed have an unknown outcome.
     case lostLeadership(of: Term)
 
-    /// Whom this node follows now; nil when it does not know.
+    /// This member now follows the given leader; nil if it knows none.
     case leaderKnown(RaftID?, Term)
 }
 
@@ -74,8 +75,8 @@ public struct SnapshotRequest: Hashable, Sendable {
     /// The most bytes that the piece may have.
     public let byteLimit: Int
 
-    /// For callers that cut a ``SnapshotSource`` for their own transfers. The core makes its
-    /// requests itself.
+    /// Creates a request, for callers that send a ``SnapshotSource`` in pieces outside of Raft. For
+    /// Raft's own transfers, the core creates the requests.
     public init(peer: RaftID, index: LogIndex?, offset: UInt64, byteLimit: Int) {
         self.peer = peer
         self.index = index

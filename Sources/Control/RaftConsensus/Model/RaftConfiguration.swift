@@ -27,18 +27,19 @@ public struct RaftConfiguration: Hashable, Sendable {
     /// Whether a change of voters is under way.
     public var isJoint: Bool { !outgoingVoters.isEmpty }
 
-    /// Everybody the leader sends to, itself included; ascending.
+    /// All voters and learners, including the leader, in ascending order.
     public var members: [RaftID] { Self.normalized(voters + outgoingVoters + learners) }
 
-    /// Whether `id` has a vote in either half.
+    /// Whether `id` is a voter. During a change of voters, both the old and the new ones count.
     public func isVoter(_ id: RaftID) -> Bool {
         voters.contains(id) || outgoingVoters.contains(id)
     }
 
-    /// Whether `id` is a voter of either half, or a learner.
+    /// Whether `id` is a member: a voter, an outgoing voter or a learner.
     public func contains(_ id: RaftID) -> Bool { isVoter(id) || learners.contains(id) }
 
-    /// The configuration that a joint one leads to.
+    /// The configuration that results when the change of voters under way (joint consensus)
+    /// completes.
     package var afterLeavingJoint: RaftConfiguration {
         RaftConfiguration(voters: voters, learners: learners)
     }

@@ -1,4 +1,4 @@
-/// One position of the replicated log.
+/// An entry of the replicated Raft log.
 public struct RaftEntry<Command: Sendable & Equatable>: Equatable, Sendable {
     /// What an entry holds. A state machine applies commands, and skips the rest.
     public enum Payload: Equatable, Sendable {
@@ -6,7 +6,7 @@ public struct RaftEntry<Command: Sendable & Equatable>: Equatable, Sendable {
         case noOp
         /// A change of members. It takes effect as soon as it is appended, before it is committed.
         case configuration(RaftConfiguration)
-        /// What was passed to ``RaftCore/propose(_:byteCount:)``.
+        /// A command for the state machine, as it was passed to ``RaftCore/propose(_:byteCount:)``.
         case command(Command)
     }
 
@@ -18,12 +18,12 @@ public struct RaftEntry<Command: Sendable & Equatable>: Equatable, Sendable {
     /// 5.3).
     public let payload: Payload
 
-    /// Size of the encoded payload in bytes, as the proposer stated it. Windows and limits count
-    /// with it; it travels with the entry so that every node counts alike.
+    /// The size of the encoded payload in bytes, as the proposer stated it. Flow control uses it.
+    /// It is sent with the entry, so that every node uses the same size.
     public let byteCount: Int
 
-    /// For the decoders of transport and storage. ``RaftCore/propose(_:byteCount:)`` makes new
-    /// entries.
+    /// Creates an entry that was read from the network or from disk. To add a new entry, use
+    /// ``RaftCore/propose(_:byteCount:)``.
     public init(index: LogIndex, term: Term, payload: Payload, byteCount: Int) {
         self.index = index
         self.term = term
@@ -39,7 +39,7 @@ public struct HardState: Hashable, Sendable {
     /// The candidate that got its vote in ``term``; nil if none did.
     public var votedFor: RaftID?
 
-    /// With the defaults, the state of a new member.
+    /// Creates a term and vote. The defaults are those of a new member.
     public init(term: Term = .zero, votedFor: RaftID? = nil) {
         self.term = term
         self.votedFor = votedFor
@@ -55,14 +55,15 @@ public struct SnapshotPoint: Hashable, Sendable {
     /// The configuration at ``index``. It is kept here because its entry may be compacted.
     public let configuration: RaftConfiguration
 
-    /// For decoders. ``RaftCore/snapshotPoint(at:)`` gives the point for a new snapshot.
+    /// Creates the value from decoded fields. For a new snapshot, use
+    /// ``RaftCore/snapshotPoint(at:)``.
     public init(index: LogIndex, term: Term, configuration: RaftConfiguration) {
         self.index = index
         self.term = term
         self.configuration = configuration
     }
 
-    /// Before the first entry of a log that knows no member yet.
+    /// The starting point of an empty log: index zero, term zero and no members.
     public static let origin = SnapshotPoint(
         index: .zero, term: .zero, configuration: .empty)
 }

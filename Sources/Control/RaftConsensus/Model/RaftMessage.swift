@@ -19,7 +19,7 @@ public struct RaftMessage<Command: Sendable & Equatable>: Equatable, Sendable {
         case timeoutNow
         /// InstallSnapshot (Raft, section 7), one piece at a time.
         case snapshot(SnapshotChunk)
-        /// Asks for the next piece.
+        /// Acknowledges a piece of a snapshot, and asks for the next one.
         case snapshotReply(SnapshotReply)
     }
 
@@ -29,7 +29,7 @@ public struct RaftMessage<Command: Sendable & Equatable>: Equatable, Sendable {
     /// The request or reply. A transport must carry every case, with all its fields.
     public let body: Body
 
-    /// For the decoder of a transport.
+    /// Creates the value from its fields, for code that decodes messages from the network.
     public init(term: Term, body: Body) {
         self.term = term
         self.body = body
@@ -47,7 +47,7 @@ public struct VoteRequest: Hashable, Sendable {
     /// The leader itself asked for this election, so having heard from it is no reason to refuse.
     public let isTransfer: Bool
 
-    /// For the decoder of a transport.
+    /// Creates the value from its fields, for code that decodes messages from the network.
     public init(lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool) {
         self.lastIndex = lastIndex
         self.lastTerm = lastTerm
@@ -60,7 +60,7 @@ public struct VoteReply: Hashable, Sendable {
     /// False if the request's term is old, the vote is taken, or the candidate's log is behind.
     public let isGranted: Bool
 
-    /// For the decoder of a transport.
+    /// Creates the value from its fields, for code that decodes messages from the network.
     public init(isGranted: Bool) { self.isGranted = isGranted }
 }
 
@@ -81,7 +81,7 @@ public struct AppendRequest<Command: Sendable & Equatable>: Equatable, Sendable 
     /// the receiver still followed after the round began.
     public let round: UInt64
 
-    /// For the decoder of a transport.
+    /// Creates the value from its fields, for code that decodes messages from the network.
     public init(
         previousIndex: LogIndex, previousTerm: Term, entries: [RaftEntry<Command>],
         commit: LogIndex, round: UInt64
@@ -98,7 +98,7 @@ public struct AppendRequest<Command: Sendable & Equatable>: Equatable, Sendable 
 public struct AppendReply: Hashable, Sendable {
     /// The result of the follower's consistency check.
     public enum Outcome: Hashable, Sendable {
-        /// The sender's log agrees with the leader's and is durable up to here.
+        /// The follower's log agrees with the leader's, and is durable, up to `match`.
         case accepted(match: LogIndex)
 
         /// The sender does not have the entry at `previousIndex`. The entry at `hintIndex` is the
@@ -116,7 +116,7 @@ public struct AppendReply: Hashable, Sendable {
     /// The heartbeat round, copied from the request.
     public let round: UInt64
 
-    /// For the decoder of a transport.
+    /// Creates the value from its fields, for code that decodes messages from the network.
     public init(outcome: Outcome, round: UInt64) {
         self.outcome = outcome
         self.round = round
@@ -139,7 +139,8 @@ public struct SnapshotChunk: Hashable, Sendable {
     /// The checksum of the snapshot from its start to the end of this piece.
     public let checksum: SnapshotChecksum
 
-    /// For the decoder of a transport. ``SnapshotSource/chunk(for:)`` cuts pieces.
+    /// Creates a piece from its fields, for code that decodes messages. To cut a snapshot into
+    /// pieces, use ``SnapshotSource/chunk(for:)``.
     public init(
         point: SnapshotPoint, totalByteCount: UInt64, offset: UInt64, bytes: [UInt8],
         checksum: SnapshotChecksum
@@ -160,7 +161,7 @@ public struct SnapshotReply: Hashable, Sendable {
     /// How many bytes the receiver has, which is the offset to send next.
     public let nextOffset: UInt64
 
-    /// For the decoder of a transport.
+    /// Creates the value from its fields, for code that decodes messages from the network.
     public init(index: LogIndex, nextOffset: UInt64) {
         self.index = index
         self.nextOffset = nextOffset
@@ -171,10 +172,10 @@ public struct SnapshotReply: Hashable, Sendable {
 public struct RaftEnvelope<Command: Sendable & Equatable>: Equatable, Sendable {
     /// The receiving member, which is never the sender itself.
     public let to: RaftID
-    /// Pass it to ``RaftCore/receive(_:from:at:)`` of that member.
+    /// The message to deliver to ``RaftCore/receive(_:from:at:)`` of the receiving member.
     public let message: RaftMessage<Command>
 
-    /// For decoders. The core makes the envelopes in ``RaftActions``.
+    /// Creates an envelope from decoded fields. Outgoing envelopes come from ``RaftActions``.
     public init(to: RaftID, message: RaftMessage<Command>) {
         self.to = to
         self.message = message

@@ -1,8 +1,8 @@
 /// Timing and limits of one core. Every member of a group should have the same timing.
 public struct RaftSettings: Hashable, Sendable {
-    /// The time between a leader's heartbeats. Default 100 ms, a third of the election timeout.
-    /// Streams lose no messages, so that margin is a reserve against stalls. Lower costs every node
-    /// processor time while idle; higher lets a shorter stall start an election.
+    /// The time between a leader's heartbeats. Default 100 ms, a third of the election timeout. TCP
+    /// loses no messages, so that margin only guards against stalled processes. A lower value costs
+    /// every node processor time while idle; a higher one lets a shorter stall start an election.
     public var heartbeatInterval: Duration = .milliseconds(100)
 
     /// The base election timeout, called T. A follower that hears nothing for a random time in [T,
@@ -17,30 +17,32 @@ public struct RaftSettings: Hashable, Sendable {
     /// after a back-off is replaced later. At or below ``electionTimeout``, T never changes.
     public var electionTimeoutMax: Duration = .seconds(3)
 
-    /// Append messages under way to one peer before the leader waits for an answer. Default 64:
-    /// fills a 10 ms path at 6,000 messages/s and bounds what a dead connection can hold.
+    /// The most unanswered append messages that the leader sends to one peer. Default 64, which
+    /// allows 6,000 messages/s at a 10 ms round trip, and bounds what a dead connection can hold.
     public var inflightMessageLimit = 64
 
-    /// Entry bytes under way to one peer. Default 4 MiB: fills 1 Gbit/s at 30 ms.
+    /// The most unacknowledged entry bytes that the leader sends to one peer. Default 4 MiB, which
+    /// fills 1 Gbit/s at a 30 ms round trip.
     public var inflightByteLimit = 4 << 20
 
-    /// Entry bytes in one append message, exceeded only by a single larger entry. Default 256 KiB:
-    /// 2 ms of a 1 Gbit/s link, so that a heartbeat behind it is not late.
+    /// The most entry bytes in one append message, exceeded only by a single larger entry. Default
+    /// 256 KiB, which takes 2 ms at 1 Gbit/s, so that a heartbeat behind it is not late.
     public var appendByteLimit = 256 << 10
 
-    /// Entries in one append message. Default 1,024: bounds the work of one receive.
+    /// The most entries in one append message. Default 1,024, which bounds the work per message.
     public var appendEntryLimit = 1_024
 
     /// Proposed and not yet committed bytes at the leader, beyond which proposals are refused.
     /// Default 16 MiB: bounds memory when the quorum is slow.
     public var uncommittedByteLimit = 16 << 20
 
-    /// Bytes of one snapshot chunk. Default 256 KiB, for the reason of `appendByteLimit`.
+    /// The most bytes in one piece of a snapshot. Default 256 KiB, so that a heartbeat behind it is
+    /// not late.
     public var snapshotChunkByteLimit = 256 << 10
 
     /// The largest snapshot accepted, because it is gathered in memory. Default 256 MiB.
     public var snapshotByteLimit = 256 << 20
 
-    /// The defaults, which suit one data centre.
+    /// Creates the default settings, which suit a group within one data centre.
     public init() {}
 }

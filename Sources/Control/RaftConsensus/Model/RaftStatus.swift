@@ -1,9 +1,9 @@
 public import EmberCluster
 
-/// One member's view, for operators and for the voter controller.
+/// A summary of one member's Raft state, for operators and for the code that chooses the voters.
 public struct RaftStatus: Hashable, Sendable {
-    /// The states of the paper's figure 4, and two more. A pre-candidate asks for pre-votes. A
-    /// learner is a follower without a vote.
+    /// A member's role: follower, candidate or leader, as in figure 4 of the Raft paper, or one of
+    /// two more. A pre-candidate asks for pre-votes. A learner is a follower without a vote.
     public enum Role: String, Hashable, Sendable {
         case follower, preCandidate, candidate, leader, learner
     }
@@ -26,19 +26,19 @@ public struct RaftStatus: Hashable, Sendable {
         /// How the leader currently sends to the peer. A healthy peer is in `replicate`.
         public let phase: Phase
 
-        /// When it last answered in this term; nil when never.
+        /// When the peer last answered the leader in this term; nil if it has not.
         public let lastContact: Instant?
     }
 
-    /// The member that reports.
+    /// The member that this status describes.
     public let id: RaftID
     /// The member's role. A member that the configuration does not name counts as a learner.
     public let role: Role
-    /// See ``RaftCore/term``.
+    /// The latest term that this member has seen. It may not be durable yet.
     public let term: Term
     /// The current leader; nil while this member knows none.
     public let leader: RaftID?
-    /// See ``RaftCore/commitIndex``.
+    /// The highest index that this member knows to be committed.
     public let committed: LogIndex
     /// The last entry that was handed out in ``RaftActions/committed``, or replaced by a snapshot.
     public let applied: LogIndex
@@ -63,7 +63,7 @@ public struct RaftStatus: Hashable, Sendable {
 }
 
 extension RaftCore {
-    /// A copy of this member's view. It allocates, so do not ask for it after every input.
+    /// A summary of this member's state. It allocates, so do not read it after every input.
     public var status: RaftStatus {
         RaftStatus(
             id: id, role: statusRole, term: term, leader: leader, committed: committed,

@@ -7,13 +7,14 @@
 /// Order within a write: snapshot, truncation and entries (one record: recovery must never see the
 /// new entries before an old longer suffix), hard state. All of it or none survives a crash.
 public struct RaftWrite<Command: Sendable & Equatable>: Equatable, Sendable {
-    /// Pass it to ``RaftCore/persisted(_:at:)`` when the write is durable.
+    /// Identifies this write. Pass it to ``RaftCore/persisted(_:at:)`` when the write is durable.
     public let token: WriteToken
 
     /// The term and vote to store; nil if they have not changed.
     public let hardState: HardState?
 
-    /// Replaces the state machine and the whole log before ``entries``.
+    /// A snapshot to store, which replaces the state machine and the whole log before ``entries``;
+    /// nil if there is none.
     public let snapshot: SnapshotToInstall?
 
     /// The index from which stored entries must be deleted; `entries` then begins here. Nil if none
@@ -23,10 +24,11 @@ public struct RaftWrite<Command: Sendable & Equatable>: Equatable, Sendable {
     /// The entries to append, with consecutive indexes.
     public let entries: [RaftEntry<Command>]
 
-    /// To be sent after the flush, in this order.
+    /// The messages to send once this write is flushed, in this order.
     public let messagesAfterFlush: [RaftEnvelope<Command>]
 
-    /// For storage that reads its own records back. The core makes new writes.
+    /// Creates a write from its fields, for storage code that reads its own records back. New
+    /// writes come from ``RaftCore/takeActions()``.
     public init(
         token: WriteToken, hardState: HardState?, snapshot: SnapshotToInstall?,
         truncateFrom: LogIndex?, entries: [RaftEntry<Command>],

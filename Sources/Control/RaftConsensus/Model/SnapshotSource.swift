@@ -1,12 +1,12 @@
 /// A 64-bit FNV-1a checksum of a prefix of a snapshot. It detects accidental damage, not tampering.
 public struct SnapshotChecksum: RawRepresentable, Hashable, Sendable {
-    /// What a transport sends.
+    /// The checksum as a number, for encoding in a message.
     public private(set) var rawValue: UInt64
 
     /// Creates the checksum of zero bytes.
     public init() { rawValue = 0xCBF2_9CE4_8422_2325 }
 
-    /// For the decoder of a transport.
+    /// Creates a checksum from the number in a decoded message.
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
     /// Continues the checksum. The result does not depend on how the bytes are divided.
@@ -41,7 +41,8 @@ public struct SnapshotSource: Sendable {
         self.checkpoints = checkpoints
     }
 
-    /// Compare it with ``SnapshotRequest/index``, to see whether a newer snapshot is needed.
+    /// The index, term and configuration of the snapshot. Compare its index with
+    /// ``SnapshotRequest/index`` to see whether a newer snapshot is needed.
     public var point: SnapshotPoint { snapshot.point }
 
     /// Returns the requested piece, or the first piece if the request names another snapshot.

@@ -13,23 +13,25 @@ struct Leadership: Sendable {
         var deadline: Instant
     }
 
-    /// Index of the no-op; once it is committed the leader's commit index is that of the group.
+    /// The index of the empty entry that this leader appended when it was elected. Once that is
+    /// committed, the leader knows the group's true commit index.
     let firstIndex: LogIndex
 
-    /// Everybody but the leader, ascending by id.
+    /// The replication progress of every other member, sorted by ID.
     var peers: [PeerProgress] = []
 
     var uncommittedByteCount = 0
     var heartbeatDeadline: Instant
 
-    /// A heartbeat to everybody leaves with the next actions.
+    /// Whether the next `takeActions()` should send a heartbeat to all peers.
     var isHeartbeatDue = false
     var round: UInt64 = 0
 
-    /// Whether the last heartbeat was a light one. Every other one is: learners that lack nothing
-    /// do not get it, and in a quiet group nobody answers it.
+    /// Whether the last heartbeat was a reduced one, as every other heartbeat is. It skips learners
+    /// that are up to date, and in an idle group followers do not answer it.
     var isBeatLight = false
-    /// The heartbeat that is due repeats the last round, so it needs no answer.
+    /// Whether the next heartbeat reuses the last round number, so that followers need not answer
+    /// it.
     var repeatsRound = false
 
     /// The quorum check ignores silence before this instant.
@@ -45,7 +47,7 @@ struct Leadership: Sendable {
     var transfer: Transfer?
     /// Members that did not take over when asked. The list is cleared after all were asked.
     var decliners: [RaftID] = []
-    /// Until this time, an unfit leader does not try to hand over again.
+    /// A leader with a full or hanging disk does not retry a leadership transfer before this time.
     var handsOverAfter = Instant.zero
 
     init(firstIndex: LogIndex, at now: Instant, heartbeatInterval: Duration) {

@@ -11,7 +11,8 @@ struct PeerProgress: Sendable {
         /// The leader searches for where the logs agree: one message with entries at a time.
         case probe(isPaused: Bool)
 
-        /// Entries are sent ahead of their acknowledgement, within the windows.
+        /// Entries are sent without waiting for acknowledgements, up to the limits on messages in
+        /// flight.
         case replicate
         case snapshot(SnapshotTransfer)
     }
@@ -23,7 +24,7 @@ struct PeerProgress: Sendable {
 
     let id: RaftID
 
-    /// The peer's log is durable and agrees with the leader's up to here.
+    /// The last index up to which the peer's log is durable and agrees with the leader's.
     private(set) var match = LogIndex.zero
 
     /// The leader's heartbeat round when `match` last advanced. A reply to a later round was sent
@@ -84,7 +85,7 @@ struct PeerProgress: Sendable {
         phase == .replicate && flights.isEmpty && match == index && commitSent == index
     }
 
-    /// The peer has everything up to `index`, durably.
+    /// Records that the peer has durably stored the log up to `index`.
     mutating func accepted(through index: LogIndex, logStart: LogIndex, at round: UInt64) {
         if index > match {
             match = index
@@ -161,7 +162,7 @@ struct PeerProgress: Sendable {
     }
 }
 
-/// How far the snapshot to one peer is.
+/// The progress of sending a snapshot to one peer.
 struct SnapshotTransfer: Equatable, Sendable {
     /// The index of the snapshot; nil until the caller has supplied the first piece.
     var index: LogIndex?
@@ -169,6 +170,7 @@ struct SnapshotTransfer: Equatable, Sendable {
     /// The offset of the piece that is requested or in flight.
     var offset: UInt64 = 0
 
-    /// Heartbeats answered since the transfer last moved: a lost piece is asked for again.
+    /// How many heartbeats the peer has answered since the transfer last made progress. After a
+    /// few, the current piece is presumed lost and is sent again.
     var idleHeartbeatCount = 0
 }

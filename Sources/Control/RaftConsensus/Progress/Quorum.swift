@@ -40,14 +40,14 @@ extension RaftConfiguration {
     }
 }
 
-/// The answers to one candidacy.
+/// The votes that a candidate has been granted or refused in one election.
 struct Ballot: Sendable {
     enum Outcome: Sendable { case won, lost, open }
 
     private(set) var granted: [RaftID] = []
     private(set) var refused: [RaftID] = []
 
-    /// The first answer of a voter counts, repetitions do not.
+    /// Records a voter's answer. Only its first answer counts.
     mutating func record(_ voter: RaftID, isGranted: Bool) {
         guard !granted.contains(voter), !refused.contains(voter) else { return }
         if isGranted { granted.append(voter) } else { refused.append(voter) }

@@ -1,5 +1,7 @@
 package import EmberCluster
 
+// The byte layouts of users and tokens, and of the Raft entries that change them:
+//
 // SecretHash  4 u64
 // User        name, optional role u8, is enabled, needs no password, list of hashes, list of
 //             rules, varint revision
@@ -114,7 +116,7 @@ extension AccessChange {
 }
 
 extension WireReader {
-    /// The name of a user or a token.
+    /// Reads the name of a user or a token.
     fileprivate mutating func accessName() throws(WireError) -> String {
         let start = offset
         let name = try text("name", limit: User.nameByteLimit)
@@ -142,7 +144,7 @@ extension AccessState: WireCodable {
         tokens = OrderedTable(try reader.table("tokens", limit: Token.countLimit))
     }
 
-    /// Equal for two clusters that have the same users and tokens; 0 for one without credentials.
+    /// A hash of the users and tokens, for comparing those of two clusters; 0 if there are none.
     package var credentialDigest: UInt64 {
         guard hasCredentials else { return 0 }
         var writer = WireWriter()

@@ -1,7 +1,7 @@
 import EmberCluster
 
-// The archive's part of the log. The fields of each value follow each other as they are written
-// here. An enum begins with one byte for its case.
+// The byte layouts of the archive's Raft entries and state. Fields are stored in the order in which
+// the code below writes them. An enum begins with one byte for its case.
 
 extension History: WireCodable {
     package func encode(into writer: inout WireWriter) {

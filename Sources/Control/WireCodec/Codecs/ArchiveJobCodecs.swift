@@ -1,7 +1,7 @@
 import EmberCluster
 
-// Backups, verifications and restores. The fields of each value follow each other as they are
-// written here. An enum begins with one byte for its case.
+// The byte layouts of backups, verifications and restores. Fields are stored in the order in which
+// the code below writes them. An enum begins with one byte for its case.
 
 extension BackupOrigin: WireCodable {
     package func encode(into writer: inout WireWriter) {

@@ -1,5 +1,8 @@
 package import EmberCluster
 
+// The byte layouts of the audit log's records, and of the stored results (receipts) of requests
+// that have an idempotency key:
+//
 // AuditRecord    := varint id, varint revision, kind u8, signed varint time, node, text user,
 //                   text address, text action, text reason, text subject, text detail,
 //                   varint count, and a key flush if the record has one

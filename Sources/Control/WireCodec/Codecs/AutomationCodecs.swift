@@ -1,5 +1,8 @@
 package import EmberCluster
 
+// The byte layouts of what the cluster's automatic actions depend on: a node's labels and ports,
+// pauses of the automation, failovers that were skipped, and outages:
+//
 // NodeDescription    optional u8 promotion rule, optional text zone; then, if one of them is
 //                    there, optional text host, optional bool is leaving; then in the same way
 //                    optional sentinel ports, optional client address

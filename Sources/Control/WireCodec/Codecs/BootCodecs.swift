@@ -1,5 +1,9 @@
 package import EmberCluster
 
+// The byte layouts of the values that identify one process of a node. A `Boot` is the count of the
+// node's starts (its epoch) with a random number. A `BootPlace` is a hash of the running kernel and
+// the data directory.
+//
 // Boot       u64, the epoch in its upper half; fixed size, because packets have a byte budget
 // BootPlace  u64
 // NodeProcess  id, boot, place

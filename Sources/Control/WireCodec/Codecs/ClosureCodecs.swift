@@ -1,6 +1,7 @@
 import EmberCluster
 
-// Closed slots.
+// The byte layouts of a closure, by which an operation such as a restore closes slots to clients,
+// and of the Raft entry that changes it:
 //   closure := job id, slots, mode u8, varint revision, bool in force
 //   change  := 0 job id, varint revision (confirm) | 1 slots, varint seen (reopen)
 

@@ -1,5 +1,8 @@
 package import EmberCluster
 
+// The byte layouts of the basic values of the topology, such as ids, addresses, slots, nodes and
+// shards:
+//
 // HexIdentifier  20 bytes, most significant first (the order of its digits)
 // NodeAddress    text host, u16 resp, u16 http, u16 bus
 // TLSPorts       u16 resp, u16 http
@@ -65,8 +68,8 @@ extension WireReader {
     fileprivate mutating func host() throws(WireError) -> String {
         let start = offset
         let host = try text("host", limit: NodeAddress.hostByteLimit)
-        // Hosts are printed in replies whose fields are parted by spaces, commas, `@` and line
-        // ends.
+        // Restrict the characters of a host, because it is printed in replies such as
+        // `CLUSTER NODES`, whose fields are separated by spaces, commas, `@` and line ends.
         for byte in host.utf8 where !Self.isHostByte(byte) {
             throw error("host", .malformed("invalid byte \(byte) in a host name"), at: start)
         }
@@ -280,8 +283,8 @@ extension WireReader {
         try text("host label", limit: ClusterNode.zoneByteLimit)
     }
 
-    /// A term, index, epoch or incarnation: below ``WireLimit/counter``, so that a machine may add
-    /// to it without overflow.
+    /// Reads a counter, such as a Raft term or log index. It must be below ``WireLimit/counter``,
+    /// so that adding to it cannot overflow.
     package mutating func counter(_ field: StaticString) throws(WireError) -> UInt64 {
         UInt64(try number(field, limit: counterLimit))
     }

@@ -1,5 +1,8 @@
 import EmberCluster
 
+// The byte layouts of imports from another Redis or from an uploaded file, and of exports to
+// another Redis.
+//
 // An import stands in a record, so a later version can add fields at its end:
 //   source  uint8 kind, its host or name, uint16 port;
 //           an upload: varint bytes, varint keys, slots, keeps existing keys, optional origin;

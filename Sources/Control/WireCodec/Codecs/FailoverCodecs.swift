@@ -1,5 +1,8 @@
 package import EmberCluster
 
+// The byte layouts of failover requests, of the Raft entry that promotes a replica, and of the
+// records of past failovers:
+//
 // StreamPosition     varint history, varint offset
 // FailoverCandidate  node, optional position, u8 verdict
 // FailoverAccount    u8 mode, u8 cause, u8 fence, optional job id, list of candidates, signed
@@ -132,7 +135,7 @@ extension FailoverRecord: WireCodable {
 }
 
 extension WireReader {
-    /// Ascending by node.
+    /// Reads a list of in-sync members, which must be sorted by node ID.
     mutating func inSyncMembers() throws(WireError) -> [InSyncMember] {
         let start = offset
         let members: [InSyncMember] = try list("in-sync members", limit: Shard.replicaLimit + 1)

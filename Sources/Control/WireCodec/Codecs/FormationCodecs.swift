@@ -1,5 +1,8 @@
 package import EmberCluster
 
+// The byte layouts of the Raft entries and the state by which new nodes form or join a cluster
+// without an operator:
+//
 // FoundingAttempt  varint round, cluster
 // Newcomer         node, address, varint replicas, list of nodes
 // FormationStep    0 promise: attempt; 1 decide: attempt; 2 lay out: list of lists of nodes;

@@ -1,6 +1,6 @@
 import EmberCluster
 
-// Requests that pass between the services of two nodes.
+// The byte layouts of the API requests that one node forwards to another, and of their replies.
 //
 // ServiceRequest  0 request, or 1 node and counted question
 // ServiceReply    0 reply, or 1 counted answer

@@ -1,5 +1,8 @@
 package import EmberCluster
 
+// The byte layouts of the Lua function libraries of `FUNCTION LOAD`, and of the Raft entries that
+// change them:
+//
 // Function         name, optional description, flags u8
 // FunctionLibrary  name, code, list of function records, varint revision
 // Deletion         name, varint revision
@@ -69,7 +72,8 @@ extension FunctionTable: WireCodable {
         deletions = OrderedTable(try reader.table("deletions", limit: Self.deletionLimit))
     }
 
-    /// Equal for two tables with the same sources; 0 for one without libraries.
+    /// A hash of the source code of all libraries, for comparing those of two clusters; 0 if there
+    /// are none.
     package var digest: UInt64 {
         guard !libraries.isEmpty else { return 0 }
         var writer = WireWriter()
@@ -102,7 +106,7 @@ extension FunctionChange {
 }
 
 extension WireReader {
-    /// The name of a library or a function.
+    /// Reads the name of a library or a function.
     fileprivate mutating func functionName() throws(WireError) -> String {
         let start = offset
         let name = try text("name", limit: FunctionLibrary.nameByteLimit)

@@ -1,8 +1,9 @@
 import EmberCluster
 package import GossipProtocol
 
-// Boots, incarnations and sequences are fixed u64 here: a packet is filled up to a byte
-// budget by upper bounds (`byteCountMax`), and eight bytes are the bound they state.
+// The byte layouts of gossip packets. Boots (which identify a node's process), incarnations and
+// sequence numbers are fixed u64 instead of varints, because the gossip core assumes eight bytes
+// for each when it fills a packet up to its size limit (`byteCountMax`).
 //
 // The layout is public, so it stands in `WireCodec.docc/WireCodec.md`.
 
@@ -230,7 +231,8 @@ extension GossipSync.Record: WireCodable {
 }
 
 extension WireReader {
-    /// A counter of fixed width; see ``counter(_:)``.
+    /// Reads a counter that is stored as a fixed u64, and checks it against the same limit as
+    /// ``counter(_:)``.
     mutating func fixedCounter(_ field: StaticString) throws(WireError) -> UInt64 {
         let value = try uint64(field)
         guard value <= UInt64(counterLimit) else {

@@ -1,5 +1,8 @@
 package import EmberCluster
 
+// The byte layouts of the health reports that nodes send to the leader, and of the problems that
+// the leader records from them:
+//
 // Impairment    node, u8 cause, signed varint time, bool is widespread, varint measured, list of
 //               peers
 // ClockSkew     node, signed varint milliseconds

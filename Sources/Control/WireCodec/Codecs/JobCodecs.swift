@@ -1,6 +1,7 @@
 import EmberCluster
 
-// Jobs, and the tags of their kinds. The layouts that one kind has stand in the file of that kind.
+// The byte layout of jobs, which are the long-running operations in the Raft log. Layouts that are
+// specific to one kind of job are in the file of that kind.
 //
 // Updates are kinds of commands, and share their numbers with `ClusterCommand+Records.swift`:
 //   44 steer          job id, options change
@@ -130,7 +131,8 @@ extension Job.Kind: WireCodable {
             var target: JoinTarget = try reader.value()
             target.replicaOf = try reader.value(as: ShardID.self)
             self = .join(kind == 21 ? target.takingOverAddress : target)
-        // Outdated files have 0 and 65 with other layouts, so these numbers stay unused.
+        // The kind numbers 0 and 65 stay unused, because files from old versions have them with
+        // other layouts.
         case 63: self = .bootstrap(try reader.manifest(writesSpec: false))
         case 64: self = .bootstrap(try reader.manifest(writesSpec: true))
         case 66: self = .bootstrap(try reader.manifestOfDatabases())
@@ -200,7 +202,8 @@ extension JobBlocker: WireCodable {
 }
 
 extension Job.Update {
-    /// Writes the whole of a ``ClusterCommand/updateJob(_:_:)``.
+    /// Encodes this update of a job as a complete ``ClusterCommand/updateJob(_:_:)``, including the
+    /// kind number.
     func encode(of job: JobID, into writer: inout WireWriter) {
         func command(_ kind: UInt8, _ body: (inout WireWriter) -> Void) {
             writer.record(kind: kind) { writer in
@@ -220,7 +223,8 @@ extension Job.Update {
 }
 
 extension ClusterCommand {
-    /// Reads the record of an update. All other kinds are unknown.
+    /// Decodes a command that updates a job. Throws an unknown-kind error for any other kind
+    /// number.
     init(jobUpdate kind: UInt8, from reader: inout WireReader) throws(WireError) {
         switch kind {
         case 44: self = .steerMigration(try reader.value(), try reader.value())
@@ -235,7 +239,8 @@ extension ClusterCommand {
 }
 
 extension JobRecords {
-    /// Adds a section for each table that has rows. Migrations share theirs with the paused slots.
+    /// Adds a snapshot section for each table of job records that is not empty. Migrations are left
+    /// out, because they are in the section of the paused slots.
     func addSections(to sections: inout OptionalSections) {
         sections.add(26, table: keyJobs)
         sections.add(28, table: maintenances)
@@ -243,7 +248,8 @@ extension JobRecords {
         sections.add(48, table: copies)
     }
 
-    /// - Returns: False if no table has the tag.
+    /// Reads the snapshot section with this tag into its table of job records. Returns false if the
+    /// tag belongs to none of these tables.
     mutating func read(section tag: UInt8, from reader: inout WireReader) throws(WireError) -> Bool
     {
         let limit = ClusterState.endedJobLimit + ClusterState.runningJobLimit

@@ -1,6 +1,6 @@
 import EmberCluster
 
-// The analysis of keys.
+// The byte layout of a key analysis, which breaks memory usage down by type and key prefix.
 //
 // options    varint top count, bytes delimiter, varint depth
 // usage      varint keys, bytes of memory, expiring keys, bytes of their memory

@@ -1,6 +1,7 @@
 import EmberCluster
 
-// Key jobs. A later version can add fields at the end of each record:
+// The byte layouts of key jobs, which count, analyze, delete or expire the keys that match a
+// pattern. A later version can add fields at the end of each record:
 //   request  action, bytes pattern, text type (empty for any), varint rate limit;
 //            for a database, its slot as an optional
 //   action   u8 0 count | 1 analyze, options | 2 delete | 3 expire, varint ms, u8 condition

@@ -1,5 +1,8 @@
 package import EmberCluster
 
+// The byte layouts of the records by which the cluster notices that a shard which had keys has
+// restarted empty:
+//
 // KeyOriginReport  shard, varint primary since, varint origin, bool has keys, signed varint time
 // KeyOrigin        shard, varint origin
 // EmptyRestart     varint id, shard, slots, signed varint time

@@ -1,5 +1,7 @@
 import EmberCluster
 
+// The byte layouts of maintenance windows: their requests, updates and records:
+//
 // MaintenanceRequest   scope, text owner, varint time to live in ms, bool ends on restart,
 //                    u8 tolerance, bool is of admin, list of processes
 // Scope              0 list of nodes | 1 text host | 2 text zone

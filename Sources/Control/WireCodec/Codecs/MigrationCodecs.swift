@@ -1,7 +1,7 @@
 import EmberCluster
 
-// Migrations and pauses of slots, in the log and in snapshots. Each stands in a record, so a later
-// version can add fields at its end:
+// The byte layouts of migrations, and of the slots that they pause for a cutover, in the Raft log
+// and in snapshots. Each is a length-prefixed record, so that a later version can add fields:
 //   slot move   slots, source, target
 //   slot pause  varint id, job id, move, varint source since, varint target since, varint keys
 //   record      job id, varint moved keys, options, unmoved slots after a failure or cancellation

@@ -1,6 +1,7 @@
 import EmberCluster
 
-// Open slots:
+// The byte layouts of open slots, whose keys a client moves one by one with `CLUSTER SETSLOT` and
+// `MIGRATE`:
 //   open slot     u16 slot, varint opening, job id, source, target, bool returning
 //   slot closing  u16 slot, varint opening, signed varint time, u8 outcome, and for a slot that has
 //                 moved or returned varint source since

@@ -1,5 +1,8 @@
 import EmberCluster
 
+// The byte layouts of what the autopilot remembers about past node failures, handovers and
+// migrations. A setback is one of its steps that has failed or was cancelled.
+//
 // memory     list of failure records, list of handover records, list of moves, optional setback,
 //            optional time
 // failure    node, varint revision, time, optional time, varint earlier length, varint probation,

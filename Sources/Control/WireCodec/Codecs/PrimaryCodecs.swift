@@ -1,6 +1,6 @@
 import EmberCluster
 
-// Answers of primaries.
+// The byte layouts of a primary's answers to questions about its slots, migrations and memory.
 //
 // slot measure  u8
 // slot weights  slots, varint weight of each

@@ -1,5 +1,8 @@
 import EmberCluster
 
+// The byte layout of a job (a long-running operation) with its purpose, which is what the client
+// asked for, such as draining a node:
+//
 // job record := job, and an optional purpose that is left out when there is none
 // purpose    := 0 drain     node
 //             | 1 move      slots, optional source, target
@@ -9,7 +12,8 @@ import EmberCluster
 //             | 4 step      u8 goal, text reason
 // Shards are ascending in each list.
 
-/// A job with its purpose. It must be the whole of a record.
+/// A job together with what the client asked for, such as a drain. It must be encoded alone in a
+/// length-prefixed record, because the purpose is read only if bytes are left.
 struct JobRecord: WireCodable, Identifiable {
     var job: Job
     var id: JobID { job.id }

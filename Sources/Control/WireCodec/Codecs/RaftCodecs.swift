@@ -1,5 +1,7 @@
 package import RaftConsensus
 
+// The byte layouts of Raft's log entries and persistent state:
+//
 // Term, LogIndex, RaftID  varint
 // HardState               term, optional vote
 // RaftConfiguration       lists of voters, outgoing voters, learners; each ascending
@@ -89,7 +91,7 @@ private enum EntryKind {
     static let command: UInt8 = 2
 }
 
-/// Term, byte count and kind take a byte each at least.
+/// The smallest size of an encoded entry: one byte each for its term, byte count and kind.
 private let entryBodyByteCountMin = 3
 
 extension RaftEntry: WireCodable where Command: WireCodable {

@@ -1,5 +1,7 @@
 package import RaftConsensus
 
+// The byte layouts of Raft's messages. Each numbered line is one kind of message, with its body:
+//
 // RaftMessage    u8 kind, term, body
 //   1 preVote, 3 vote            last index, last term, bool transfer
 //   2 preVoteReply, 4 voteReply  bool granted

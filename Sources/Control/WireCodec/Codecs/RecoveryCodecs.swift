@@ -1,11 +1,14 @@
 import EmberCluster
 
+// The byte layouts of the request to recover a lost quorum, and of a timeline, which is the new
+// history of the Raft log that such a recovery begins:
+//
 // Timeline                varint number; unless that is 0: u64 id, list of u64 ancestors
 // QuorumRecoveryRequest  list of nodes, ascending
 
 extension Timeline: WireCodable {
-    /// The highest timeline number. Each new timeline skips a billion log indexes, and indexes must
-    /// stay below the limit for counters.
+    /// The most quorum recoveries that a cluster can have. Each begins a new timeline and skips a
+    /// billion log indexes, and indexes must stay below the limit for counters.
     private static let numberLimit = 1 << 20
 
     package func encode(into writer: inout WireWriter) {

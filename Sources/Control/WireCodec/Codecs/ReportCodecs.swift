@@ -1,5 +1,7 @@
 package import EmberCluster
 
+// The byte layouts of the report that a node gives about itself when another node asks:
+//
 // NodeReport  text release, text zone, varint wall time, records of Failure, optional LeaseRisk
 // LeaseRisk   varint milliseconds of the lease, the stall and the round trip; 0 if there is none
 // Failure     text check, text message, varint since

@@ -1,5 +1,8 @@
 import EmberCluster
 
+// The byte layouts of the cluster-wide settings, and of a change to them. The number of a setting
+// is its tag in `ClusterSetting.all`.
+//
 // ClusterSettings  settings 1 and 2, varint revision, settings 3 and 6, Parameters, lease length,
 //                  other leases, the settings after 8 up to the last that is not its default.
 //                  Without a lease length it ends before that, and without Parameters before those

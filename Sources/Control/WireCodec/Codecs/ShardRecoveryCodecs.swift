@@ -1,6 +1,7 @@
 import EmberCluster
 
-// The recovery of lost shards. The fields of each value follow each other as they are written here.
+// The byte layouts of the operation that recovers lost shards. Fields are stored in the order in
+// which the code below writes them.
 
 extension ShardRecoveryRequest.Receiver: WireCodable {
     package func encode(into writer: inout WireWriter) {

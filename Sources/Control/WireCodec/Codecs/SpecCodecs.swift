@@ -1,5 +1,8 @@
 import EmberCluster
 
+// The byte layouts of the spec, of the autopilot's changes to a shard's members, and of an
+// operator's request to apply its plan:
+//
 // ClusterSpec   optional varint shards, varint replicas, u8 failure domain, list of text zones,
 //               varint repair wait, varint hold time, u8 measure, varint threshold, varint load
 //               window, u8 modes of shape, primaries and load, accepts key loss. Times are in
@@ -9,7 +12,7 @@ import EmberCluster
 
 extension ClusterSpec: WireCodable {
     package func encode(into writer: inout WireWriter) {
-        // A negative number becomes one that the reader refuses.
+        // A negative number wraps to a huge one, which the decoder then refuses.
         func unsigned(_ number: some BinaryInteger) -> UInt64 { UInt64(truncatingIfNeeded: number) }
         writer.optionalCounter(shardCount.map { unsigned($0) })
         writer.varint(unsigned(replicasPerShard))
@@ -42,7 +45,8 @@ extension ClusterSpec: WireCodable {
         primariesMode = try reader.choice("mode")
         loadMode = try reader.choice("mode")
         acceptsKeyLoss = try reader.bool("accepts key loss")
-        // The planner relies on the ranges, and a snapshot does not pass through `apply`.
+        // Validate the spec here, because the autopilot relies on valid values, and a spec from a
+        // snapshot skips the checks in `apply`.
         if let refusal { throw reader.error("spec", .malformed("\(refusal)"), at: start) }
     }
 }
@@ -73,7 +77,7 @@ extension PlanRequest: WireCodable {
 }
 
 extension WireReader {
-    /// - Parameter limit: In milliseconds.
+    /// Reads a duration that is stored in milliseconds, and refuses one above `limit` milliseconds.
     mutating func duration(
         _ field: StaticString, limit: Int64
     ) throws(WireError) -> Duration {

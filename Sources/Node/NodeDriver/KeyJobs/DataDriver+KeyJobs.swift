@@ -1,11 +1,13 @@
-// The driver's part in key jobs and their dry runs. They work on the data thread, between its other
-// tasks. So no step of theirs overlaps the pause of a failover or the end of a migration.
+// Runs key jobs, which count, analyze, delete or expire the keys that match a pattern, and their
+// dry runs. They work in batches on the data thread, between its other tasks. So no batch overlaps
+// the pause of a failover or the end of a migration.
 
 import ClusterEngine
 import EmberCluster
 import ShardReplication
 
-/// The key jobs and the dry runs of one node.
+/// The bulk operations on keys that match a pattern (key jobs) that this node is running, and their
+/// dry runs.
 struct KeyJobWork {
     /// A dry run: a count of matching keys that a caller waits for. It is not recorded in the log.
     struct Preview {
@@ -61,7 +63,7 @@ extension DataDriver {
                 deadline: now.advanced(by: KeyJobWork.previewTimeout), origin: origin))
     }
 
-    /// Gives each job and dry run its turn, if that is due.
+    /// Lets each key job and dry run process its next batch of keys, if that is due.
     func runKeyJobs(at now: Instant) {
         guard !keyJobs.isEmpty, !store.areKeysBusy, let gate = ports.refreshedGate() else { return }
         let store = store
@@ -78,8 +80,9 @@ extension DataDriver {
         if let deadline = keyJobs.deadline { timers.set(.keyJobs, to: deadline) }
     }
 
-    /// Proposes the reports whose changes are safe, which means on disk and on every replica that
-    /// may be promoted. Otherwise a failover could lose changes that the log counts as done.
+    /// Proposes the progress reports of key jobs to the Raft log, once the changed keys are on disk
+    /// and on every replica that may be promoted. Otherwise a failover could lose changes that the
+    /// log counts as done.
     func reportKeyJobs() {
         for index in keyJobs.workers.indices {
             if let disk = ports.disk, let offset = keyJobs.workers[index].awaitedOffset {

@@ -1,6 +1,7 @@
 package import EmberCluster
 
-/// The work on key jobs that the log asks of a shard's primary.
+/// One primary's share of the running key jobs, which count, analyze, delete or expire the keys
+/// that match a pattern.
 package struct KeyJobAssignment: Hashable, Sendable {
     /// The shard's part of one running job.
     struct Part: Hashable, Sendable {
@@ -16,12 +17,12 @@ package struct KeyJobAssignment: Hashable, Sendable {
     /// Revision at which this node became the primary of the shard.
     let since: Revision
     let parts: [Part]
-    /// The time between two reports. Each is an entry of the log, so a job makes about ten a second
-    /// in a large cluster.
+    /// The time between two progress reports of this primary. Each report is a Raft entry, so the
+    /// interval is chosen to limit a job to about ten a second in a large cluster.
     let reportInterval: Duration
 
-    /// Derives the assignment of a node from the applied state. Nil while no key job runs, or the
-    /// log does not name this process as a primary.
+    /// Computes a node's share of the key jobs from the cluster state. Returns nil while no key job
+    /// runs, or the state does not name this process of the node as a primary.
     package init?(of node: NodeID, _ boot: Boot, in state: ClusterState) {
         let running = state.jobRecords.keyJobs.filter { state.jobs[$0.id]?.status == .running }
         guard !running.isEmpty, let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),

@@ -2,8 +2,9 @@ import DataPath
 @_spi(Mutants) import EmberCluster
 import Keyspace
 
-/// One primary's work on one key job (see "Key jobs" in NodeDriver/DESIGN.md). It walks the shard's
-/// slots, and reports those that it has finished.
+/// Runs one key job, such as a delete by pattern, on one primary (see "Key jobs" in
+/// NodeDriver/DESIGN.md). It walks the shard's slots, and reports those that it has finished to the
+/// Raft log.
 ///
 ///     walking ──▶ unsafe ──▶ proposed ──▶ ended      the life of a report
 ///
@@ -13,7 +14,8 @@ import Keyspace
 struct KeyJobWorker {
     private struct Report {
         let content: KeyJobReport
-        /// The end of the stream when the report was made; 0 if it waits for nothing.
+        /// The replication offset that the disk and the replicas must reach before this report is
+        /// proposed; 0 if it need not wait.
         let offset: UInt64
         var isProposed = false
     }
@@ -41,7 +43,8 @@ struct KeyJobWorker {
 
     // MARK: Inputs
 
-    /// - Returns: False if the assignment has no part for this worker any more.
+    /// Updates the worker's slots and options from the cluster state. Returns false if this primary
+    /// has no more work on the job.
     mutating func follow(_ assignment: KeyJobAssignment?) -> Bool {
         guard let assignment, assignment.shard == shard, assignment.since == since,
             let next = assignment.parts.first(where: { $0.job == part.job })
@@ -64,7 +67,7 @@ struct KeyJobWorker {
         }
     }
 
-    /// Takes a turn of the walk if one is due.
+    /// Processes the next batch of keys, if one is due.
     ///
     /// - Parameter offset: Returns the end of the shard's stream.
     /// - Returns: Whether a report has begun to wait for the disk and the replicas.
@@ -80,8 +83,9 @@ struct KeyJobWorker {
                 in: keyspace, gate: gate, wallTime: wallTime,
                 endsWithSlot: isReportDue && !changesKeys)
         }
-        // A count reports only whole slots, unless its reports are cumulative, so that each
-        // replaces the one before.
+        // A job that only counts keys reports at slot boundaries, so that no key is counted twice.
+        // The exception is a job whose reports are cumulative, so that each replaces the one
+        // before.
         guard report == nil, walk.hasProgress, isReportDue || !isWalking,
             changesKeys || part.request.isCumulative || !walk.isWithinSlot
         else { return false }
@@ -90,7 +94,8 @@ struct KeyJobWorker {
         return changesKeys
     }
 
-    /// Returns the entry that the log should get now.
+    /// Returns the Raft entry to propose now, which reports the job's progress or failure; nil if
+    /// there is none.
     ///
     /// - Parameter safeOffset: The disk and all replicas in sync have the stream up to here.
     mutating func takeProposal(safeOffset: UInt64, wallTime: Int64) -> ClusterCommand? {
@@ -123,10 +128,11 @@ struct KeyJobWorker {
 
     // MARK: Queries
 
-    /// The offset that must be safe before the next report; nil if none waits.
+    /// The replication offset that the disk and the replicas must reach before the pending progress
+    /// report is proposed; nil if no report waits.
     var awaitedOffset: UInt64? { report.flatMap { $0.isProposed ? nil : $0.offset } }
 
-    /// The time of the next turn; nil while the worker waits for an input.
+    /// When the next batch of keys is due; nil while the worker waits for an event.
     var deadline: Instant? { isWalking ? walk.due : nil }
 
     private var isWalking: Bool {

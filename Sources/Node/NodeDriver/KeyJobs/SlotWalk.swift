@@ -2,29 +2,31 @@ import DataPath
 import EmberCluster
 import Keyspace
 
-/// Takes a ``KeyJobCursor`` through a set of slots, as far as the gate and the rate limit allow.
+/// Visits the keys of a set of slots in batches, for a job such as a delete by pattern. It obeys
+/// the job's rate limit, and the same checks of lease and slot ownership as a client's command.
 ///
-/// It works only in slots that this node serves alone. So it passes over an open, paused or closed
-/// slot, and comes back to it later.
+/// It skips a slot that is migrating key by key, paused for a cutover or closed to clients, and
+/// comes back to it later.
 struct SlotWalk {
-    /// The slots that are left.
+    /// The slots that have yet to be visited.
     var slots: SlotSet
-    /// Keys per second; 0 for no limit.
+    /// The most keys to visit per second; 0 for no limit.
     var rateLimit: UInt64 = 0 { didSet { if rateLimit != oldValue { due = .zero } } }
     /// The slots that were finished since the last ``takeProgress()``.
     private(set) var finished = SlotSet()
-    /// The time of the next turn.
+    /// When the next batch of keys is due.
     private(set) var due = Instant.zero
 
     let request: KeyJobRequest
     private var cursor: KeyJobCursor
 
-    /// A turn visits at most so many keys and slots, which takes about a millisecond. The links of
-    /// the data thread wait meanwhile.
+    /// The most keys and slots in one batch, which takes about a millisecond. Replication and
+    /// migrations wait meanwhile, because they share the thread.
     private static let turnLimit = 1_024
-    /// The pause between two turns without a rate limit. The thread serves its links in it.
+    /// The pause between two batches if there is no rate limit. It gives the thread time for
+    /// replication and migrations.
     private static let yieldTime = Duration.microseconds(200)
-    /// The pause after a turn that found nothing to do.
+    /// The pause after a batch that found nothing to do.
     private static let retryDelay = Duration.milliseconds(20)
 
     init(_ request: KeyJobRequest, over slots: SlotSet) {
@@ -43,7 +45,7 @@ struct SlotWalk {
         return KeyJobPreview(finished, cursor.takeResult())
     }
 
-    /// Takes a turn if one is due.
+    /// Visits the next batch of keys, if one is due.
     ///
     /// - Parameters:
     ///   - gate: Must be freshly refreshed, because its time is taken as the current time.
@@ -64,7 +66,7 @@ struct SlotWalk {
             if slots.contains(slot), case .wait = gate.admit(.init(.slot(slot))) { return }
             abandonSlot()
         }
-        // With a rate limit, a turn has the keys of a hundredth of a second.
+        // With a rate limit, a batch has as many keys as the limit allows in 10 ms.
         let keyLimit = rateLimit == 0 ? Self.turnLimit : max(1, Int(rateLimit / 100))
         var keyCount = 0
         var stepCount = 0
@@ -75,7 +77,7 @@ struct SlotWalk {
             cursor.matcherSteps < matcherEnd,
             let slot = cursor.slot ?? (endsWithSlot ? nil : candidates.next())
         {
-            // The slot that the last turn left unfinished is visited first. It also appears among
+            // The slot that the last batch left unfinished is visited first. It also appears among
             // the candidates, so skip it there.
             guard slots.contains(slot) else { continue }
             guard let count = step(in: slot, of: keyspace, keyLimit - keyCount, wallTime) else {
@@ -89,8 +91,8 @@ struct SlotWalk {
         due = now.advanced(by: max(share, Self.yieldTime))
     }
 
-    /// Whether the walk may run now. Changes wait as the writes of clients do: for the lease, for
-    /// links and for the disk.
+    /// Whether the job may visit keys now. A job that changes keys waits whenever a client's write
+    /// would: for the lease, for slow replicas or migrations, and for the disk.
     private func isAdmitted(by gate: ServingGate) -> Bool {
         switch request.action {
         case .count, .analyze: gate.mayRead

@@ -1,14 +1,15 @@
-// The driver's part in restores, and the wait until their keys, or those of a backup, are safe. As
-// key jobs do, they work between the other tasks of the data thread. So no write of theirs overlaps
-// the pause of a failover or the end of a migration.
+// Writes the keys of restores, and lets restores and backups wait until their keys are on disk and
+// on the replicas. This work runs in batches between the other tasks of the data thread, so no
+// write overlaps the pause of a failover or the end of a migration.
 
 import ClusterService
 import EmberCluster
 import KeyArchive
 import ShardReplication
 
-/// The calls of ``ArchiveTask/write(_:_:_:_:)`` and ``ArchiveTask/secure(_:_:)`` that have
-/// no answer yet.
+/// The unanswered requests of restores and backups: to write keys
+/// (``ArchiveTask/write(_:_:_:_:)``), or to wait for the disk and the replicas
+/// (``ArchiveTask/secure(_:_:)``).
 struct RestoreWork {
     /// A caller that waits for the disk and the replicas in sync.
     struct Waiter {
@@ -42,7 +43,7 @@ extension DataDriver {
         replicator.askReplicas()
     }
 
-    /// Gives the first call its turn, if that is due.
+    /// Writes the next batch of keys of the oldest restore request, if one is due.
     func runRestores(at now: Instant) {
         guard !restores.writer.isIdle || !restores.waiters.isEmpty else { return }
         dismissRestores(unlessOf: ledHistory)
@@ -52,7 +53,8 @@ extension DataDriver {
         if let deadline = restores.writer.deadline { timers.set(.restores, to: deadline) }
     }
 
-    /// Answers the waiters whose offset is safe, or whose time is over.
+    /// Answers the callers whose offset is now on disk and on the in-sync replicas, or who have
+    /// timed out.
     func answerSecured(at now: Instant) {
         guard let last = restores.waiters.last else { return }
         if let disk = ports.disk { advanceFlush(to: last.offset, on: disk) }
@@ -64,7 +66,8 @@ extension DataDriver {
         if let first = restores.waiters.first { timers.set(.restores, to: first.deadline) }
     }
 
-    /// Fails all calls that belong to another history than this one.
+    /// Fails the pending requests of restores and backups after a change of primary. Only those
+    /// made for `history`, the replication stream that this node now writes, are kept.
     func dismissRestores(unlessOf history: History?) {
         let waiters = restores.waiters.filter { $0.history != history }
         restores.waiters.removeAll { $0.history != history }

@@ -5,9 +5,9 @@ import KeyArchive
 import Keyspace
 import RDBFormat
 
-/// One primary's work on the calls of ``PrimaryStream/write(_:by:in:)`` (see "The archive" in
-/// KeyArchive/DESIGN.md). It handles the calls in order, and writes their keys as fast as the gate
-/// allows.
+/// Writes restored keys into a primary, for calls of ``PrimaryStream/write(_:by:in:)`` (see
+/// "The archive" in KeyArchive/DESIGN.md). It handles the calls in order, and waits whenever a
+/// client's write would.
 ///
 /// It writes only to slots that this node serves alone. It waits for a paused slot, and skips the
 /// keys of any other slot that it cannot write to.
@@ -26,14 +26,17 @@ struct RestoreWriter {
         var author: RequestAuthor { rules.job.map { .job($0) } ?? .client }
     }
 
-    /// A turn ends at either limit, which takes about a millisecond. The links of the data thread
-    /// wait meanwhile.
+    /// The most keys and bytes in one batch, which takes about a millisecond. Replication and
+    /// migrations wait meanwhile, because they share the thread.
     private static let turnLimit = (keys: 1_024, bytes: 128 << 10)
-    /// The gate is refreshed after this many bytes, as it is for the requests of a client.
+    /// The lease and the routing are read again after this many bytes, as they are for the requests
+    /// of a client.
     private static let refreshInterval = 16 << 10
-    /// The pause between two turns. The thread serves its links in it.
+    /// The pause between two batches of keys. It gives the thread time for replication and
+    /// migrations.
     private static let yieldTime = Duration.microseconds(200)
-    /// The pause after a turn that had to wait. Flow control makes a fast restore wait often.
+    /// The pause after a batch of keys was blocked. It is short, because flow control blocks a fast
+    /// restore often.
     private static let retryDelay = Duration.milliseconds(4)
     /// A call fails when it has made no progress for this long. The job then shows the reason.
     static let stallLimit = Duration.seconds(5)
@@ -41,17 +44,17 @@ struct RestoreWriter {
     private var calls: [Call] = []
     private let restorer = KeyRestorer()
     private var due = Instant.zero
-    /// Since when the first call has waited.
+    /// Since when the oldest request has made no progress; nil unless it is blocked.
     private var stalledSince: Instant?
 
     var isIdle: Bool { calls.isEmpty }
 
-    /// The time of the next turn; nil without a call.
+    /// When the next batch of keys is due; nil if no request is pending.
     var deadline: Instant? { isIdle ? nil : due }
 
     mutating func add(_ call: Call) { calls.append(call) }
 
-    /// Takes a turn of the first call if one is due.
+    /// Writes the next batch of keys of the oldest call, if one is due.
     ///
     /// - Returns: The call and its answer, if it has ended.
     mutating func run(
@@ -84,15 +87,16 @@ struct RestoreWriter {
         return (call, error.map { .failure($0) } ?? .success(call.written))
     }
 
-    /// Removes and returns all calls that are not of this history. The store is not touched, so a
-    /// staging key is left to expire.
+    /// Removes and returns the pending calls, unless they were made for `history`, the replication
+    /// stream that this node now writes. No keys are touched, so the temporary key of a partly
+    /// restored value is left to expire.
     mutating func takeCalls(unlessOf history: History?) -> [Call] {
         guard calls.contains(where: { $0.history != history }) else { return [] }
-        // All queued calls belong to the same history, so they are all removed.
+        // All queued calls were made for the same replication stream, so they are all removed.
         return exchange(&self, with: RestoreWriter()).calls
     }
 
-    /// - Returns: The step that has ended the turn early.
+    /// Writes one batch of keys. If a key could not be finished, returns the result that says why.
     private mutating func takeTurn(
         in keyspace: EmbeddedKeyspace<some PartitionAccess>, ports: any DataPorts
     ) -> KeyRestorer.Step? {
@@ -124,7 +128,7 @@ struct RestoreWriter {
                     diskByteLimit: gate.writeByteLimit,
                     eviction: call.rules.evicts ? gate.evictionScope(now: wallTime) : nil)
                 if step == .unfinished { stalledSince = nil }
-                // Continue within this turn. With a pause after each piece, restoring a value of a
+                // Continue within this batch. With a pause after each piece, restoring a value of a
                 // gigabyte would spend most of its time waiting.
                 if step == .unfinished, key.chunk != nil {
                     byteCount += size
@@ -165,7 +169,8 @@ struct RestoreWriter {
 }
 
 extension ArchiveCounts {
-    /// - Returns: False unless the step has ended its key, or its chunk.
+    /// Adds the result of restoring one key to the counts. Returns whether that key, or the current
+    /// piece of a large value, is finished.
     fileprivate mutating func count(_ step: KeyRestorer.Step) -> Bool {
         switch step {
         case .created: createdCount += 1

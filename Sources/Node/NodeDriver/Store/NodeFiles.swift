@@ -1,7 +1,8 @@
 package import DurableLog
 
-/// A node's durable files: a directory with one subdirectory for each Raft log. The runtime
-/// implements it over the file system, the simulator over a disk that crashes.
+/// A node's durable files: a directory with one subdirectory for each Raft log. The server
+/// implements it over the file system, the simulator over a disk that crashes. The *generation* of
+/// a log counts the clusters that the node has been in.
 ///
 ///     identity          who the node is, and how often it has started (AtomicFile)
 ///     begun             the newest generation whose log has held something (AtomicFile)
@@ -10,13 +11,14 @@ package import DurableLog
 package protocol NodeFiles {
     associatedtype Storage: Disk
 
-    /// How the logs are laid out.
+    /// The settings for the files of the Raft logs.
     var logSettings: LogSettings { get }
 
     /// The top directory. Its listing includes the directories of the logs.
     var root: Storage { get }
 
-    /// The directory of a log, made durably when it is missing.
+    /// Returns the directory of the Raft log with this number, and durably creates it if it is
+    /// missing.
     func logDirectory(generation: UInt64) throws(DiskError) -> Storage
 
     /// Removes a log with everything in it; one that is not there is no error.

@@ -37,7 +37,8 @@ extension NodeStore {
             return last.wireBytes
         }
         guard let forced else { return .onlyVoterAlready(identity) }
-        // This is the last resort, so it also replaces the promise of an unfinished recovery.
+        // Forcing a configuration is the last resort, so it also discards any promise that this
+        // node has made to an unfinished quorum recovery.
         if stored.promise.take() != nil { try write(stored, on: files) }
         try Mark.forced.set(identity.generation, on: files)
         log.append(forced.write)
@@ -57,7 +58,8 @@ extension RecoveredLog<ClusterCommand> {
 }
 
 extension ClusterState {
-    /// The state after all entries of a log. Some of them may never have been committed.
+    /// Rebuilds the cluster state by applying all entries of a Raft log, including those that may
+    /// never have been committed.
     ///
     /// - Parameters:
     ///   - entries: The first ones may be older than the snapshot.

@@ -7,7 +7,8 @@ package import EmberCluster
 package import RaftConsensus
 import WireCodec
 
-/// One durable step that the engine has asked for.
+/// A disk write that the cluster engine has asked for, such as Raft entries, a snapshot or a new
+/// identity.
 package enum StoreTask: Sendable {
     case write(RaftWrite<ClusterCommand>)
     case snapshot(SnapshotToInstall, dropThrough: LogIndex)
@@ -16,17 +17,18 @@ package enum StoreTask: Sendable {
     case adopt(StoredIdentity)
 }
 
-/// A node's identity and log on its files. Has one owner, which performs tasks in the order of the
-/// engine's actions and reports them when ``perform(_:)`` has returned.
+/// Stores a node's identity and its Raft log on disk. It has one owner, which performs tasks in the
+/// order of the engine's actions, and reports them as durable when ``perform(_:)`` has returned.
 package struct NodeStore<Files: NodeFiles> {
     package typealias Log = DurableLog<Files.Storage, ClusterCommand>
 
     private let files: Files
     private var log: Log
     private var generation: UInt64
-    /// Generation of an old log that must still be removed.
+    /// The number of the Raft log from this node's former cluster, if that log must still be
+    /// removed.
     private var abandoned: UInt64?
-    /// Whether the file `begun` names this generation.
+    /// Whether the marker file `begun` already records that the current Raft log has had content.
     private var isMarked = false
     /// Tasks that are not passed to the log yet, in order.
     private var backlog: [StoreTask] = []
@@ -37,16 +39,16 @@ package struct NodeStore<Files: NodeFiles> {
         self.generation = generation
     }
 
-    /// The state that recovery would find now, as far as the log knows.
+    /// The Raft term, vote and last index that are on disk, and that a restart would find now.
     package var durable: (hardState: HardState, lastIndex: LogIndex) {
         (log.durableHardState, log.durableIndex)
     }
 
     // MARK: Starting
 
-    /// Reads the node's identity and records this process in it. A new node gets a random identity.
-    /// The stored ``BootPlace`` remains that of the last process that is known not to have had a
-    /// clone.
+    /// Reads the node's identity and records this start in it. A new node gets a random identity.
+    /// The stored ``BootPlace`` (a hash of kernel and data directory) is not updated: it remains
+    /// that of the last process that is known not to have run beside a copy of this node.
     ///
     /// - Parameter highest: The highest feature level that this version knows.
     /// - Throws: ``LogError/unknownLevel(_:)`` when the node's cluster is above it, or below
@@ -83,11 +85,11 @@ package struct NodeStore<Files: NodeFiles> {
         try AtomicFile("identity", on: files.root, version: version).write(stored)
     }
 
-    /// Removes logs of other generations. A crash during a change of identity leaves one behind. A
-    /// log that cannot be removed now does no harm, and the next start tries again.
+    /// Removes all Raft logs but the current one. A crash during a move to another cluster leaves
+    /// an old log behind. If a log cannot be removed now, the next start tries again.
     private static func removeOldLogs(on files: Files, except generation: UInt64) {
         for name in (try? files.root.list()) ?? [] where name.hasPrefix("log-") {
-            // Generations rise by one. A name such as `log-2024` is somebody else's.
+            // Our logs are numbered consecutively, so a directory such as `log-2024` is not ours.
             guard let old = UInt64(name.dropFirst(4)), name == "log-\(old)", old != generation,
                 old <= generation + 1
             else { continue }
@@ -108,7 +110,7 @@ package struct NodeStore<Files: NodeFiles> {
                 """)
     }
 
-    /// Recovers the log of a generation, or begins it.
+    /// Opens the node's current Raft log and recovers its content, or creates the log.
     ///
     /// The log counts as lost if it is empty although the file `begun` says that it had content:
     /// the node has forgotten its votes and entries. A log that an earlier process has distrusted
@@ -129,16 +131,18 @@ package struct NodeStore<Files: NodeFiles> {
         return (log, recovered)
     }
 
-    /// A file that names a generation.
+    /// A marker file that records a fact about one of the node's Raft logs. It contains the number
+    /// (generation) of that log.
     enum Mark: String {
-        /// The newest generation whose log has ever been non-empty.
+        /// Names the newest Raft log that has ever been non-empty.
         case begun
-        /// The generation whose log may lack votes or entries that the node has acknowledged.
+        /// Names a Raft log that may lack votes or entries that the node has acknowledged.
         case distrusted
-        /// The generation in which an operator has made the node the only voter.
+        /// Names the Raft log in which an operator has made the node the only voter.
         case forced
 
-        /// The generation that the file names; nil if the file does not exist.
+        /// Reads the number of the Raft log that this marker file names; nil if the file does not
+        /// exist.
         func generation(on files: Files) throws(LogError) -> UInt64? {
             try AtomicFile(rawValue, on: files.root).read { (reader) throws(WireError) in
                 try reader.counter("generation")
@@ -168,9 +172,9 @@ package struct NodeStore<Files: NodeFiles> {
         try markIfDue()
     }
 
-    /// Sets the `begun` mark after the log's first flush, and before that flush is reported. So a
-    /// node with the mark may have voted or acknowledged entries. A node without it has not, and
-    /// may still found a cluster.
+    /// Writes the marker file `begun` after the log's first flush, and before that flush is
+    /// reported. So a node with this file may have voted or acknowledged entries. A node without it
+    /// has not, and may still found a cluster.
     private mutating func markIfDue() throws(LogError) {
         guard !isMarked, !log.isBlank else { return }
         try Mark.begun.set(generation, on: files)
@@ -214,7 +218,8 @@ package struct NodeStore<Files: NodeFiles> {
 }
 
 extension RecoveredLog<ClusterCommand> {
-    /// The level at which a replay of this log begins; nil if the log names none yet.
+    /// The feature level (version of the cluster's formats) at which a replay of this log begins;
+    /// nil if the log names none yet.
     ///
     /// Entries had other results below ``FeatureLevel/oldest``. So a replay from there would lead
     /// to another state than the other members have, even if the level has risen since.
