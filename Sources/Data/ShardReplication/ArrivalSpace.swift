@@ -11,7 +11,7 @@ package struct ArrivalSpace: Sendable {
         self.keyByteCount = keyByteCount
     }
 
-    /// The free bytes that the disk must have before so many bytes of keys arrive.
+    /// Returns how many bytes must be free on the disk to receive `arriving` bytes of keys.
     package func neededByteCount(for arriving: Int) -> Int {
         let rewritten = keyByteCount + arriving
         return arriving + rewritten + rewritten / 10

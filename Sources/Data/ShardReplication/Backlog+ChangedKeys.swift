@@ -10,14 +10,16 @@ package import Keyspace
 /// Identifies the stream in a primary's backlog.
 struct LedStream: Hashable, Sendable {
     let histories: HistoryChain
-    /// How often this store has stopped logging its effects. Its offset stands still meanwhile, so
-    /// only this number shows that a position has missed writes.
+    /// How often this store has stopped recording its writes in the replication stream. The offset
+    /// stands still meanwhile, so only this count shows that a client's position has missed writes.
     let gapCount: Int
-    /// ``ReplicatedStore/cutBefore``.
+    /// Damaged files may have lost writes of the primaries elected before this revision; 0 without
+    /// damage.
     let cutBefore: Revision
 }
 
-/// A position as the client has it: numbers with hyphens between them.
+/// A position in the replication stream, as `CHANGEDKEYS` gives it to clients. Its text form is a
+/// list of numbers separated by hyphens.
 private struct ChangePosition {
     let history: History
     let gapCount: Int
@@ -33,7 +35,8 @@ private struct ChangePosition {
         return numbers.map(String.init).joined(separator: "-")
     }
 
-    /// Whether this position lies on `stream`, and is neither beyond a fork nor before a gap.
+    /// Whether a client can continue reading `stream` from this position. It cannot if a failover
+    /// has discarded writes before the position, or if later writes were not recorded.
     func isPart(of stream: LedStream) -> Bool {
         guard history != stream.histories.current else { return gapCount == stream.gapCount }
         return stream.histories.commonEnd(with: history).map { cursor.offset <= $0 } ?? false
@@ -68,8 +71,8 @@ extension BacklogAccess {
     }
 
     func changedKeys(after text: String, budget: ChangeReader.Budget) -> ChangedKeys? {
-        // A write appends its effects before it releases its partition. So this end includes every
-        // write that any client has seen.
+        // A write appends to the backlog before it unlocks its keys. So the end that is read here
+        // includes every write that any client has seen.
         let (led, end) = withBacklog { ($0.led, $0.end) }
         guard let stream = led else { return nil }
         var changes = ChangedKeys()

@@ -8,12 +8,12 @@
 package import EmberCluster
 package import Keyspace
 
-/// Memory of a part of the stream.
+/// A block of memory that holds a part of the replication stream.
 ///
 /// `@unchecked`: only the backlog writes, and only after the bytes that it has given to readers.
 package final class BacklogBlock: @unchecked Sendable {
     fileprivate let bytes: UnsafeMutableRawBufferPointer
-    /// Owns the bytes of large units; nil if this block owns its bytes.
+    /// The buffer of a large write whose memory this block shares; nil if it has its own memory.
     private let owner: EffectBlock?
 
     fileprivate init(byteCount: Int) {
@@ -21,7 +21,7 @@ package final class BacklogBlock: @unchecked Sendable {
         owner = nil
     }
 
-    /// A full block with the bytes of `owner` from this position on.
+    /// Creates a full block that shares the bytes of `owner` from `position` on, without a copy.
     fileprivate init(sharing owner: EffectBlock, from position: Int) {
         bytes = .init(mutating: UnsafeRawBufferPointer(rebasing: owner.bytes[position...]))
         self.owner = owner
@@ -30,7 +30,7 @@ package final class BacklogBlock: @unchecked Sendable {
     deinit { if owner == nil { bytes.deallocate() } }
 }
 
-/// Bytes of the stream that follow each other in memory.
+/// A contiguous range of bytes in the replication backlog.
 package struct BacklogSlice: Sendable {
     fileprivate let block: BacklogBlock
     fileprivate let range: Range<Int>
@@ -47,7 +47,7 @@ package struct BacklogSlice: Sendable {
     }
 }
 
-/// The part of the stream that is still in memory.
+/// The replication backlog: the most recent part of the replication stream, kept in memory.
 ///
 /// Invariants: `start <= end`; the pieces follow each other from `start` to `end`; without the
 /// first one they hold less than `byteLimit`, unless there is only one or it is retained.
@@ -65,9 +65,9 @@ package struct Backlog: Sendable {
     /// The minimum number of bytes to keep, once the stream is that long.
     package let byteLimit: Int
     private var pieces: [Piece] = []
-    /// A block of the usual size that is not in use.
+    /// An unused block of the standard size, kept for reuse.
     private var spare: BacklogBlock?
-    /// Bytes in the last piece.
+    /// How many bytes of the last block are filled.
     private var used = 0
     /// Number of bytes that the stream has had so far.
     package private(set) var end: UInt64 = 0
@@ -85,13 +85,14 @@ package struct Backlog: Sendable {
     }
     /// Bytes from this offset on are kept beyond the limit, because a link has yet to send them.
     package var retainedFrom = UInt64.max
-    /// The records on their way to the disk; nil for a store in memory only.
+    /// The records that wait to be written to the append-only log; nil for a store without a disk.
     package var journal: StoreJournal?
     package internal(set) var marks = StreamMarks()
     /// Identifies the stream for `CHANGEDKEYS`. Nil unless the store is a primary's, and all its
     /// effects are kept here.
     var led: LedStream?
-    /// ``LedStream/gapCount``.
+    /// How often this store has stopped recording its writes here. `CHANGEDKEYS` uses the count to
+    /// detect that a client's position has missed writes.
     var gapCount = 0
 
     package init(byteLimit: Int) { self.byteLimit = byteLimit }
@@ -99,10 +100,11 @@ package struct Backlog: Sendable {
     /// Offset of the first byte that is still there.
     package var start: UInt64 { pieces.first?.start ?? end }
 
-    /// ``BacklogAccess/effectsEnd``.
+    /// The end offset of the last write in the stream, which excludes any timestamps after it.
     package var effectsEnd: UInt64 { marks.offsetBeforeMarks(endingAt: end) }
 
-    /// Memory of all blocks. At most the limit, a block, and one unit of each writing thread.
+    /// The memory of all blocks, in bytes. It can exceed ``byteLimit`` by one block, plus one
+    /// command or transaction for each writing thread.
     package var byteCount: Int {
         pieces.reduce(spare?.bytes.count ?? 0) { $0 + $1.block.bytes.count }
     }
@@ -117,7 +119,7 @@ package struct Backlog: Sendable {
 
     // MARK: Writing
 
-    /// Appends a unit of this store's own effects.
+    /// Appends the writes of one command or transaction that this node has executed.
     ///
     /// - Returns: Whether a reader is waiting for new bytes and must be woken.
     package mutating func append(_ unit: EffectUnit) -> Bool {
@@ -130,14 +132,14 @@ package struct Backlog: Sendable {
         return endWait()
     }
 
-    /// Appends whole units that came from another store.
+    /// Appends complete commands and transactions that were replicated from another node.
     package mutating func append(_ bytes: UnsafeRawBufferPointer) -> Bool {
         appendUnits(bytes)
         return endWait()
     }
 
-    /// Appends a mark with this time, or just after the time of the last mark. No reader is woken,
-    /// because the caller is the reader itself, or appends another unit next.
+    /// Appends a timestamp mark to the stream, with `time` or just after the previous mark's time.
+    /// No reader is woken, because the caller is the reader itself, or appends a write next.
     mutating func mark(_ kind: TimeMark.Kind, at time: Int64, revision: Revision) -> TimeMark {
         let mark = TimeMark(kind, at: marks.time(notBefore: time), revision: revision)
         mark.unit.withUnsafeBytes { appendUnits($0) }
@@ -153,13 +155,15 @@ package struct Backlog: Sendable {
         if isKept { add(bytes) } else { end += UInt64(bytes.count) }
     }
 
-    /// Journals units of a copy, which are no part of the stream.
+    /// Queues keys of a full copy for the disk. They are not part of the replication stream, so its
+    /// offset does not advance.
     mutating func append(copy units: UnsafeRawBufferPointer) {
         journal?.append(.copy, units)
         marks.note(units, at: nil)
     }
 
-    /// Journals the store's position, with the end of the stream as its offset.
+    /// Queues a record of the store's replication position for the disk. The record's offset is the
+    /// current end of the stream.
     mutating func note(
         _ kind: StoreJournal.Kind, _ position: JournalPosition, in cluster: EnteredCluster?
     ) {
@@ -168,7 +172,8 @@ package struct Backlog: Sendable {
         journal?.note(kind, position, in: cluster)
     }
 
-    /// Journals that the generations of all slots refer to this cluster's log.
+    /// Queues a record for the disk that says which cluster the store now belongs to. Slot
+    /// generations are revisions of that cluster's Raft log, and mean nothing in another cluster.
     package mutating func enter(_ cluster: EnteredCluster) {
         journal?.enter(cluster, offset: end)
     }
@@ -194,7 +199,8 @@ package struct Backlog: Sendable {
         }
     }
 
-    /// Keeps references to large units. Their first bytes fill the last block.
+    /// Appends a large write by reference instead of copying it. Only its first bytes are copied,
+    /// to fill up the last block.
     @inline(never)
     private mutating func share(_ units: EffectBlock) {
         journal?.append(.effects, units)
@@ -266,14 +272,15 @@ package struct Backlog: Sendable {
     }
 }
 
-/// A backlog that the effects of a store go to, from several threads.
+/// Thread-safe access to the replication backlog, to which several threads append their writes.
 ///
 /// The conforming type has the lock, so that ``Backlog`` needs none, as with `PartitionAccess`.
 package protocol BacklogAccess: EffectSink {
     func withBacklog<Result>(_ body: (inout Backlog) -> sending Result) -> sending Result
 
-    /// Runs `body` under the lock of the feeds, which is held during system calls. Take this lock
-    /// before the locks of the partitions and the backlog.
+    /// Runs `body` under the lock of the feeds, through which I/O threads send to replicas. That
+    /// lock is held during system calls. Take it before the locks of the partitions and the
+    /// backlog.
     func withFeeds<Result>(_ body: (inout ReplicaFeeds) -> sending Result) -> sending Result
 
     /// Wakes the data thread, in the same way as when new bytes are appended while it waits.
@@ -281,9 +288,9 @@ package protocol BacklogAccess: EffectSink {
 }
 
 extension BacklogAccess {
-    /// Hands the journal's records over, in exchange for an empty batch.
+    /// Takes the records that wait for the disk, by swapping them with the empty `batch`.
     ///
-    /// - Returns: Bytes that the journal has had so far.
+    /// - Returns: The total number of bytes queued for the disk so far.
     package func takeJournal(_ batch: inout StoreJournal.Batch) -> UInt64 {
         withBacklog { backlog in
             backlog.journal?.take(&batch, end: backlog.end)
@@ -301,9 +308,9 @@ package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
     private var feeds = ReplicaFeeds()
     /// Called whenever the stream has moved, with ``effectsEnd`` and whether a reader waits.
     package var onChange: (_ end: UInt64, _ isAwaited: Bool) -> Void = { _, _ in }
-    /// Called with each unit of a primary's store, and the offset after the unit.
+    /// Called with each write that a primary appends, and the stream's offset after it.
     package var onAppend: (EffectUnit, _ end: UInt64) -> Void = { _, _ in }
-    /// Called with each mark that is appended alone, and the offset after the mark.
+    /// Called with each timestamp mark that is appended alone, and the stream's offset after it.
     package var onMark: (TimeMark, _ end: UInt64) -> Void = { _, _ in }
 
     package init(byteLimit: Int) { backlog = Backlog(byteLimit: byteLimit) }

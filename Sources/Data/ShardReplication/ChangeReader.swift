@@ -7,7 +7,8 @@
 import EmberCluster
 import Keyspace
 
-/// A position in a stream: before a unit, a command, or an argument.
+/// A position in the replication stream: before a unit (the writes of one command or transaction),
+/// a command, or an argument.
 struct ChangeCursor: Hashable {
     /// Which arguments of a command are keys that it may change. An argument is identified by the
     /// number of arguments from it to the end of the command, so the last one is 1.
@@ -29,7 +30,8 @@ struct ChangeCursor: Hashable {
     var keys = Keys()
 }
 
-/// Reads the changes after a cursor. The cursor comes from a client, so nothing in it is trusted.
+/// Parses the backlog from a cursor on, and collects the names of the changed keys. The cursor
+/// comes from a client, so nothing in it is trusted.
 struct ChangeReader {
     /// The backlog does not have the bytes at the cursor, or they are not what the cursor says.
     struct Lost: Error {}
@@ -43,7 +45,7 @@ struct ChangeReader {
         var nameBytes = 256 << 10
     }
 
-    /// What a command does as an effect.
+    /// Describes which keys a command in the replication stream changes.
     private enum Rule {
         /// A negative `last` counts from the end.
         case keys(first: Int, last: Int, step: Int)
@@ -62,11 +64,12 @@ struct ChangeReader {
     private(set) var changes = ChangedKeys()
     private var budget: Budget
     private let slice: (UInt64) -> BacklogSlice?
-    /// The bytes from ``windowStart`` on. `owner` keeps them allocated.
+    /// The part of the backlog that is being parsed, which begins at the offset ``windowStart``.
+    /// `owner` keeps it allocated.
     private var window = UnsafeRawBufferPointer(start: nil, count: 0)
     private var windowStart: UInt64 = 0
     private var owner: BacklogSlice?
-    /// The last bytes that were copied.
+    /// The argument that was read last, such as a command name or a key.
     private var word: [UInt8] = []
 
     /// - Parameter slice: Returns the bytes from an offset on, or nil if they are gone.

@@ -4,7 +4,8 @@
 
 @_spi(Mutants) package import EmberCluster
 
-/// Computes the limits for one group of links. Owner: the data thread.
+/// Computes when writers must wait for slow replicas or migration targets, so that unsent writes
+/// are not pushed out of the backlog. Owner: the data thread.
 package struct FlowControl: Sendable {
     /// A link that reads the stream: to a replica, or to the target of a migration.
     package struct Reader: Sendable {
@@ -12,7 +13,8 @@ package struct FlowControl: Sendable {
         let sent: UInt64
         /// Whether the link carries a copy of the store, too.
         let isCopying: Bool
-        /// Whether replies wait for its replica. Writers then wait for it without a limit.
+        /// Whether replies to clients wait for this replica's acknowledgements. If so, writers are
+        /// throttled for it however far it lags.
         let isAwaited: Bool
 
         package init(sent: UInt64, isCopying: Bool = false, isAwaited: Bool = false) {
@@ -32,7 +34,7 @@ package struct FlowControl: Sendable {
         /// Nobody waits, and the backlog keeps only its usual size.
         package init() {}
 
-        /// The limits that satisfy both.
+        /// Returns the stricter value of each limit.
         package func combined(with other: Limits) -> Limits {
             var limits = self
             limits.retainedFrom = min(retainedFrom, other.retainedFrom)
@@ -41,8 +43,9 @@ package struct FlowControl: Sendable {
         }
     }
 
-    /// A reader whose oldest unsent effect is older than this does not keep up. Lower: a short
-    /// stall of a replica costs it a new copy. Higher: a stopped one holds a burst up for longer.
+    /// Writers stop waiting for a reader whose oldest unsent write is older than this. Lower: a
+    /// short stall costs a replica a full copy. Higher: a stopped replica holds writers up for
+    /// longer.
     package static let delayLimit = Duration.seconds(2)
     private static let sampleInterval = Duration.milliseconds(100)
 
@@ -75,9 +78,9 @@ package struct FlowControl: Sendable {
         for reader in readers {
             let lag = clock.lag(of: reader.sent, at: now)
             guard reader.isAwaited || lag <= delayLimit else { continue }
-            // A copy continues only when the effects before its next part are sent, so a small
-            // window lets it progress. That would not help a stalled copy, which gets the full
-            // window.
+            // The next part of a full copy is sent only after all earlier writes. So allow fewer
+            // unsent bytes during a copy, to keep writers from starving it. That would not help a
+            // stalled copy, which keeps the normal limit.
             let isShort = reader.isCopying && lag <= Self.sampleInterval * 3
             let window = isShort ? max(1, windowByteCount / 16) : windowByteCount
             limits.retainedFrom = min(limits.retainedFrom, reader.sent)

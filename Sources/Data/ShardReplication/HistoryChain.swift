@@ -5,7 +5,8 @@
 
 package import EmberCluster
 
-/// The histories that a store's keys have gone through.
+/// The sequence of histories that a store's data has gone through. A history is the part of the
+/// replication stream that one primary wrote, like a replication ID in Redis.
 package struct HistoryChain: Hashable, Sendable {
     package struct Former: Hashable, Sendable {
         package let history: History
@@ -27,16 +28,19 @@ package struct HistoryChain: Hashable, Sendable {
         self.current = current
     }
 
-    /// The history that began with an empty store. Copies and files keep it.
+    /// The first history (replication ID) of this data, which began with an empty store. It
+    /// survives full copies and restarts.
     package var oldest: History { former.first?.history ?? current }
 
-    /// A new history begins at this offset.
+    /// Begins a new primary's history (replication ID) at `offset`, and ends the current one there.
     package mutating func fork(to history: History, at offset: UInt64) {
         guard history != current else { return }
-        // A replica can be promoted before it has reached the fork of its last primary.
+        // A replica can be promoted before it has reached the offset at which its last primary took
+        // over, so earlier histories may end sooner than recorded.
         for index in former.indices { former[index].end = min(former[index].end, offset) }
         former.append(Former(history: current, end: offset))
-        // The oldest one stays: it shows whether this store had keys before another one.
+        // Never drop the oldest history: it shows which of two stores has had the shard's keys
+        // first.
         if former.count > Self.formerLimit { former.remove(at: 1) }
         current = history
     }
@@ -47,8 +51,8 @@ package struct HistoryChain: Hashable, Sendable {
         (former.map(\.history) + [current]).allSatisfy { $0.since >= history.since }
     }
 
-    /// Up to which offset a store of the other chain has the same effects as this one; nil when
-    /// the two have no history in common.
+    /// Returns the offset up to which this store and a store with the `other` chain have the same
+    /// writes; nil if they have no history (replication ID) in common.
     package func commonEnd(withAnyOf other: HistoryChain) -> UInt64? {
         other.commonEnd(by: commonEnd(with:))
     }
@@ -63,8 +67,8 @@ package struct HistoryChain: Hashable, Sendable {
         return nil
     }
 
-    /// Up to which offset a store of that history has the same effects as this one; nil when that
-    /// is not known.
+    /// Returns the offset up to which this store has the same writes as a store whose history
+    /// (replication ID) is `history`; nil if that is not known.
     package func commonEnd(with history: History) -> UInt64? {
         history == current ? .max : former.last { $0.history == history }?.end
     }

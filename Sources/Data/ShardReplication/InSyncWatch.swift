@@ -19,7 +19,7 @@ package struct ReplicaProgress: Hashable, Sendable {
     package let lag: Duration
     /// The time since its last message.
     package let silence: Duration
-    /// The stream's end when it was last heard.
+    /// The end offset of the primary's replication stream when the replica's last message arrived.
     package let endWhenHeard: UInt64
 }
 
@@ -41,11 +41,12 @@ package struct InSyncSettings: Hashable, Sendable {
     /// of writes the lag is only the queue that the writers have built up, and they wait for it.
     package var burstLagLimit = Duration.zero
 
-    /// For `async`, where nothing waits and the set only says who may be promoted.
+    /// The settings for asynchronous replication. No write waits for the in-sync set, which only
+    /// decides who may be promoted.
     package static let async = InSyncSettings(
         lagLimit: .seconds(10), absenceLimit: .seconds(10), joinDelay: .seconds(1))
-    /// For `sync`. A stopped replica holds writes up for a second. Until a new one has joined, a
-    /// write may be on one node only, or refused.
+    /// The settings for synchronous replication. A stopped replica holds writes up for a second.
+    /// Until another replica has joined the set, writes are stored on one node only, or refused.
     package static let sync = InSyncSettings(
         lagLimit: .seconds(1), absenceLimit: .milliseconds(150), joinDelay: .milliseconds(300),
         burstLagLimit: .seconds(10))
@@ -70,18 +71,19 @@ package struct InSyncWatch: Sendable {
     package private(set) var settings: InSyncSettings
     /// The in-sync set in the applied log, without the primary. Sorted.
     package private(set) var committed: [InSyncMember] = []
-    /// Members that are expected to stop. When their link ends, they get no time for a new one.
+    /// Replicas that are about to shut down. They leave the set as soon as they disconnect, without
+    /// a grace period.
     package var stopping: [InSyncMember] = []
-    /// ``ClusterSettings/stallAllowance``. Members may lag by so much more, because in `sync` a
+    /// Extra lag that members are allowed, from ``ClusterSettings/stallAllowance``. In `sync`, a
     /// shard whose replicas have left the set refuses writes, which is worse than a slow reply.
     package var stallAllowance = Duration.zero
-    /// The set that the log should have. Sorted.
+    /// The in-sync set that this primary wants the Raft log to record. Sorted.
     private var target: [InSyncMember] = []
     /// The last proposed set, while the outcome of the proposal is unknown.
     private var request: [InSyncMember]?
-    /// Whether an earlier request may still be committed, although it was given up.
+    /// Whether an earlier proposal with an unknown outcome may still be committed.
     private var isInDoubt = false
-    /// Requests in a row that the log has refused.
+    /// How many proposals in a row the Raft log has refused.
     private var refusalCount = 0
     /// When the log may be asked again after a refusal. Nil until the next update.
     private var pauseEnd: Instant? = .zero
@@ -101,8 +103,8 @@ package struct InSyncWatch: Sendable {
     /// When each member last failed the conditions for staying in the set. Entries older than
     /// ``flapWindow`` are removed.
     private var departures: [InSyncMember: Instant] = [:]
-    /// All members that are in the set, or may be without this node's knowledge. No write is
-    /// acknowledged that one of them lacks.
+    /// The replicas that writes wait for: all that are in the in-sync set, or that a pending
+    /// proposal may have added to it. A write is acknowledged only when all of them have it.
     package private(set) var awaited: [InSyncMember] = []
     /// The offset up to which all awaited members have the stream, so that replies may leave. It
     /// never decreases unless the settings change.
@@ -130,7 +132,7 @@ package struct InSyncWatch: Sendable {
 
     // MARK: The log
 
-    /// Takes the set that the applied log has, without the primary.
+    /// Updates the in-sync set from the applied Raft log. `committed` excludes the primary.
     package mutating func apply(_ committed: [InSyncMember]) {
         guard committed.sorted() != self.committed else { return }
         // Until the next update, there is no reason to propose another set.
@@ -201,7 +203,7 @@ package struct InSyncWatch: Sendable {
         let absenceLimit =
             isMoving ? min(settings.absenceLimit, Self.moveLimit) : settings.absenceLimit
         let staying = committed.filter { member in
-            // A joining process of the same node replaces this member.
+            // The replica has restarted, and its new process replaces the old one in the set.
             if joining.contains(where: { $0.node == member.node }) { return false }
             if let since = absent[member] {
                 if stopping.contains(member), linked.contains(member) { return false }

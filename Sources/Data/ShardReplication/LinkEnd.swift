@@ -6,9 +6,10 @@ package enum LinkEnd: Error, Hashable, Sendable {
     case disconnected(String)
     /// Nothing has come for this long.
     case silent(Duration)
-    /// The replica was so many bytes behind that the backlog no longer had what it needs.
+    /// The replica was `behind` bytes behind, and the backlog no longer had the writes that it
+    /// needs.
     case outrun(behind: UInt64, duringCopy: Bool)
-    /// The node that was asked is not the primary of this history, or does not know yet.
+    /// The contacted node is not the primary that the replica expects, or does not know that yet.
     case notPrimary
     /// The primary has restarted without its keys, or with a damaged log. The replica keeps its own
     /// keys, because it may have the only copy.
@@ -17,14 +18,15 @@ package enum LinkEnd: Error, Hashable, Sendable {
     case refused(String)
     /// The other side has sent bytes that violate the protocol.
     case malformed(String)
-    /// An effect could not be executed: the stores differ. The replica synchronises anew.
+    /// A replicated write could not be executed, so the data differs. The replica needs a full
+    /// copy.
     case storesDiffer(String)
-    /// The replica's disk is full or slow, and so many bytes wait for it.
+    /// The replica's disk is full or slow, and `waiting` bytes are queued for it.
     case diskFull(waiting: Int)
     /// More of the stream would leave the replica's disk no room for a copy of the keys.
     case outgrown
-    /// The replica needs a copy of so many bytes. Its disk has no room for that beside the keys
-    /// that the replica has, so it keeps these.
+    /// The replica needs a full copy of this size in bytes. Its disk has no room for the copy
+    /// beside its existing data, so it keeps the existing data.
     case noRoom(for: UInt64)
     /// The target of a move has no room for the keys.
     case noMemory
@@ -33,7 +35,8 @@ package enum LinkEnd: Error, Hashable, Sendable {
 }
 
 extension LinkEnd {
-    /// The reason without the prefix "refused". The other side and blockers add their own prefix.
+    /// The reason as it is sent to the other side before the link closes. It omits the prefix
+    /// "refused", because whoever displays it adds a prefix.
     package var farewell: String {
         if case .refused(let reason) = self { reason } else { description }
     }

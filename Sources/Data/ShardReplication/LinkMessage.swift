@@ -31,12 +31,12 @@ package struct ReplicaRequest: Hashable, Sendable {
 package enum LinkMessage {
     // From the replica.
     case request(ReplicaRequest)
-    /// Effects are executed up to this offset. Repeated while nothing happens. `hasRoom` says
-    /// that the replica's disk would take the writes of clients.
+    /// Reports the offset up to which the replica has applied the stream. It is repeated as a
+    /// heartbeat. `hasRoom` says that the replica's disk has room for the writes of clients.
     case acknowledgement(UInt64, isComplete: Bool, hasRoom: Bool = false)
-    /// Answers `compare`.
+    /// The checksum of a slot's keys, in answer to `compare`.
     case digest(HashSlot, SlotDigest)
-    /// Answers `flush`: the device has the effects up to this offset.
+    /// Answers `flush`: the replica has flushed the stream to its disk up to this offset.
     case flushed(UInt64)
 
     // From the primary.
@@ -45,11 +45,12 @@ package enum LinkMessage {
     /// The replica must empty its store. A copy follows, mixed with the effects from this offset
     /// on. `byteCount` is about the size of the copy; 0 if the primary does not say it.
     case synchronise(HistoryChain, from: UInt64, byteCount: UInt64)
-    /// Bytes of the stream. Units may be cut anywhere.
+    /// The next bytes of the replication stream. A command may be split over several messages.
     case effects(UnsafeRawBufferPointer)
-    /// Bytes of the copy, as units of effects that are not part of the stream.
+    /// The next bytes of the full copy. They are encoded like the stream, but do not advance its
+    /// offset.
     case copy(UnsafeRawBufferPointer)
-    /// The copy is whole.
+    /// The full copy has been sent completely.
     case complete
     /// A heartbeat with the end of the primary's stream.
     case alive(end: UInt64, wantsAnswer: Bool)
@@ -203,7 +204,7 @@ extension [UInt8] {
         add(histories.current)
     }
 
-    /// Layout: head of StoreJournal.swift.
+    /// Appends a replication position. The top of StoreJournal.swift describes the layout.
     mutating func add(_ position: JournalPosition) {
         add(position.cluster == nil ? 0 : 1 as UInt8)
         add(position.cluster ?? ClusterID(high: 0, middle: 0, low: 0))
@@ -415,7 +416,7 @@ package struct LinkInput: Sendable {
 }
 
 extension [UInt8] {
-    /// Uses this array as the buffer for a unit of effects whose end has not arrived.
+    /// Reassembles commands that are split across messages. This array buffers the incomplete rest.
     ///
     /// - Parameter apply: Gets the buffered bytes and the new ones. It executes the whole units,
     ///   and returns their number of bytes.

@@ -1,10 +1,10 @@
 @_spi(Mutants) import EmberCluster
 import Keyspace
 
-/// The unsent output of one link: the stream from ``sent`` on, and messages at their positions in
-/// it.
+/// What a primary has yet to send to one replica: the replication stream from ``sent`` on, and the
+/// messages that are inserted into it.
 struct LinkOutput: Sendable {
-    /// A message, or a part of a copy, that goes between two effects.
+    /// A control message, or a part of a full copy, to be sent at a given offset of the stream.
     private struct Insert {
         let offset: UInt64
         let kind: LinkMessage.Kind
@@ -12,7 +12,7 @@ struct LinkOutput: Sendable {
         var position = 0
     }
 
-    /// Effects up to here are handed to the transport.
+    /// The offset up to which the stream has been passed to the connection.
     var sent: UInt64 = 0
     /// Whether the next write ends with a request for an acknowledgement.
     var isAsking = false
@@ -60,7 +60,7 @@ struct LinkOutput: Sendable {
         return true
     }
 
-    /// Ends a write with the stream's end, if that is due.
+    /// Appends a heartbeat with the stream's end offset to `output`, if one is due.
     ///
     /// - Parameter wantsAnswer: A client waits until the replica has what was just written.
     mutating func finish(_ output: inout [UInt8], end: UInt64, wantsAnswer: Bool) {
@@ -70,7 +70,7 @@ struct LinkOutput: Sendable {
         isHeartbeatDue = false
     }
 
-    /// Writes the first insert, or a part of it when it is long.
+    /// Appends the oldest inserted message to `output`, or only a part of it if it is long.
     private mutating func writeInsert(into output: inout [UInt8]) {
         let position = inserts[0].position
         let count = min(inserts[0].bytes.count - position, LinkMessage.bodyByteLimit)

@@ -5,11 +5,11 @@
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
 
-/// The archive's demands on a member of a shard, while the cluster archives its streams.
+/// What a member of a shard needs to know while the cluster copies all writes to the archive.
 package struct StreamAssignment: Hashable, Sendable {
     /// The end of the shard's stream in the archive; nil if the archive has none of it.
     package let archived: HistoryPosition?
-    /// ``ClusterSettings/archiveInterval``.
+    /// How often new writes are uploaded to the archive; see ``ClusterSettings/archiveInterval``.
     package let segmentInterval: Duration
 
     package init(
@@ -21,34 +21,38 @@ package struct StreamAssignment: Hashable, Sendable {
     }
 }
 
-/// Decides when the stream gets a mark, and knows which marks can be archived.
+/// Writes timestamps, called marks, into a primary's replication stream for point-in-time recovery.
+/// It also tracks which marks are safe to archive.
 ///
 /// Owner: the data thread.
 package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> {
-    /// The result of writing a mark after keys that came from the other side of an open slot.
+    /// The result of writing a timestamp mark after keys that have arrived from another shard.
     package enum Arrival: Hashable, Sendable {
         /// The mark is written, with this time; nil while the stream has no marks.
         case marked(Int64?)
-        /// Ask again at ``deadline(at:)``.
+        /// The mark cannot be written yet. Try again at ``deadline(at:)``.
         case postponed
     }
 
-    /// The marks of this process in one history.
+    /// The timestamp marks that this process has written since it last became the primary.
     private struct Progress {
         let first: StreamCut
         var newest: (cut: StreamCut, at: Instant)
         var acknowledged: StreamCut?
-        /// The marks after ``acknowledged``, each with the journal's size after it. Oldest first.
+        /// The timestamp marks that are not acknowledged yet, oldest first. Each is on the disk
+        /// once `journaled` bytes of the journal are.
         var waiting: [(cut: StreamCut, journaled: UInt64)] = []
     }
 
-    /// The longest time between two marks while there are writes. It is the precision of a restore.
+    /// The longest time between two timestamp marks while there are writes. It is the precision of
+    /// point-in-time recovery.
     private static var intervalMax: Duration { .milliseconds(100) }
     private static var idleInterval: Duration { .seconds(1) }
     /// The minimum time between two marks for arriving keys while marks are ahead of the clock.
     /// Each mark is one millisecond later than the last, so at this rate the clock catches up.
     private static var arrivalInterval: Duration { .milliseconds(2) }
-    /// Beyond so many unacknowledged marks, a new one replaces the newest.
+    /// The maximum number of unacknowledged marks to track. Beyond it, a new one replaces the
+    /// newest.
     private static var waitingLimit: Int { 64 }
 
     /// Returns the published topology, and whether this node holds its lease now.
@@ -66,10 +70,11 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         self.wallClock = wallClock
     }
 
-    /// Whether the stream gets marks while this node leads. The archiver reads them from the disk.
+    /// Whether this node writes timestamp marks while it is the primary. That needs a disk, because
+    /// the archiver reads the stream from there.
     package var isOn: Bool { assignment != nil && store.disk != nil }
 
-    /// Whether writes have to wait for a restore point.
+    /// Whether writes are paused because a restore point is being created.
     package var isPaused: Bool {
         if Mutant.writesAwaitArchive.isPlanted, let archived = assignment?.archived {
             return !pauses.isEmpty || store.offset > archived.offset + 2_000
@@ -79,7 +84,9 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: The log
 
-    /// - Parameter assignment: Nil unless the cluster archives its streams.
+    /// Starts, updates or stops the writing of timestamp marks for the archive.
+    ///
+    /// - Parameter assignment: Nil unless the cluster archives its writes.
     package func follow(_ assignment: StreamAssignment?) {
         self.assignment = assignment
         if !isOn {
@@ -89,8 +96,9 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         publish()
     }
 
-    /// Passes to the backlog whether marks are on, and from which offset the append-only log is
-    /// kept for the archive: the archive's end, or the fork of the histories if that is earlier.
+    /// Updates the backlog: whether timestamp marks are on, and from which offset the append-only
+    /// log must be kept for the archive. That is where the archive ends or, if earlier, where its
+    /// data diverges from this node's after a failover.
     private func publish() {
         let keptFrom = assignment.map { assignment -> UInt64 in
             guard let archived = assignment.archived else { return 0 }
@@ -105,13 +113,15 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Time
 
-    /// The time between two marks while there are writes. It is at most the archive's segment
-    /// interval, because each segment must end with a mark.
+    /// The time between two timestamp marks while there are writes. It is at most the archive's
+    /// upload interval, because each uploaded segment must end with a mark.
     private var interval: Duration {
         min(Self.intervalMax, assignment?.segmentInterval ?? Self.intervalMax)
     }
 
-    /// Ends the pauses that are over, and writes a mark if one is due. Call this with each input.
+    /// Writes a timestamp mark into the replication stream if one is due. Also resumes writes if
+    /// their pause for a restore point has timed out. Call this after each event on the data
+    /// thread.
     ///
     /// - Parameter isLeading: Whether this node is a primary, and no failover has paused it.
     package func advance(isLeading: Bool, at now: Instant) {
@@ -131,7 +141,7 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
             .reduce(now.advanced(by: interval), min)
     }
 
-    /// The topology to write a mark for; nil if no mark may be written now.
+    /// Returns the slots that this node owns, or nil if it may not write a timestamp mark now.
     private func writableTopology() -> OwnedSlots? {
         guard isOn, !store.areKeysBusy, store.disk?.admission.isStalled == false,
             let (owned, holdsLease) = routing(), holdsLease
@@ -142,7 +152,8 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
     private func isDue(at now: Instant, _ owned: OwnedSlots) -> Bool {
         guard let (cut, time) = progress?.newest else { return true }
         let hasWrites = store.offset != cut.offset
-        // A full disk gets no idle marks. It still accepts deletions, and those get a mark.
+        // On a full disk, skip the periodic timestamps of an idle shard. Deletions are still
+        // accepted there, and they do get a timestamp.
         guard hasWrites || store.hasRoom else { return false }
         return owned.revision != cut.mark.revision
             || time.duration(to: now) >= (hasWrites ? interval : Self.idleInterval)
@@ -181,7 +192,8 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: The archiver
 
-    /// This primary's first mark, and its last one that is acknowledged and on its disk.
+    /// Returns the part of the stream that may be archived: from this primary's first timestamp
+    /// mark to its last one that is acknowledged and on its disk.
     ///
     /// - Parameter offset: Replies that depend on the stream up to here may leave.
     package func range(releasedThrough offset: UInt64) -> (first: StreamCut, last: StreamCut)? {
@@ -207,7 +219,8 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         return true
     }
 
-    /// Ends the pause with a mark; nil if it has ended before, or no mark can be written now.
+    /// Writes the timestamp mark of a restore point, and resumes writes. Returns nil if the pause
+    /// has already ended, or if no mark can be written now.
     package func markPoint(_ token: UInt64, at now: Instant) -> StreamCut? {
         let hasLasted = pauses.contains { $0.token == token && $0.end > now }
         pauses.removeAll { $0.token == token }
@@ -216,8 +229,8 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Open slots
 
-    /// Writes a mark after keys that have arrived. Their sender passes the mark's time to
-    /// ``markDeparture(after:at:)``.
+    /// Writes a timestamp mark after keys that have arrived from another shard. That shard passes
+    /// the mark's time to ``markDeparture(after:at:)`` before it removes the keys.
     package func markArrival(at now: Instant) -> Arrival {
         guard isOn else { return .marked(nil) }
         if let (cut, time) = progress?.newest {
@@ -231,10 +244,10 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         return write(.point, at: now).map { .marked($0.mark.time) } ?? .postponed
     }
 
-    /// Writes a mark no earlier than `time`, from which on the other side has the moved keys. Call
-    /// this before removing the keys. All marks after the removal are then later than `time`, also
-    /// those of the next primary, so one of the two streams has the keys at any time. If this
-    /// node's clock is too far behind for that, the archive gets a gap instead.
+    /// Writes a timestamp mark no earlier than `time`, when the other shard had the moved keys.
+    /// Call this before removing the keys here. The removal then counts as later than their
+    /// arrival, even after a failover, so a restore to any time finds the keys in one of the two
+    /// shards. If this node's clock is too far behind for that, the archive gets a gap instead.
     package func markDeparture(after time: Int64?, at now: Instant) {
         guard isOn, let time, store.log.withBacklog({ $0.marks.last?.time }) ?? .min < time else {
             return

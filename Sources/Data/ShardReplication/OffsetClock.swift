@@ -29,7 +29,8 @@ package struct OffsetClock: Sendable {
         }
     }
 
-    /// For how long the stream has been beyond this offset; zero when it is not.
+    /// Returns the lag of a replica at `offset`: how long ago the stream passed that offset, or
+    /// zero.
     package func lag(of offset: UInt64, at now: Instant) -> Duration {
         guard let last = samples.last, last.offset > offset else { return .zero }
         // The stream was at `offset` when the last sample up to it was taken, or later.

@@ -7,16 +7,16 @@
 @_spi(Mutants) package import EmberCluster
 import Keyspace
 
-/// Names a link within one process.
+/// Identifies a connection to another node. It is unique within this process.
 package typealias LinkID = UInt64
 
 /// One replica's connection, as its primary sees it. Invariant: `acknowledged <= sent`.
 package struct PrimaryLink: Identifiable, Sendable {
     /// greeting → copying → following, or greeting → following.
     package enum Phase: Hashable, Sendable {
-        /// The replica has not said yet what it has.
+        /// The replica has not sent its replication position yet.
         case greeting
-        /// The next part of the copy begins here.
+        /// The replica is getting a full copy, whose next part begins at this slot.
         case copying(slot: Int)
         /// The replica gets only the stream. The last parts of a copy may still be in flight.
         case following
@@ -30,14 +30,16 @@ package struct PrimaryLink: Identifiable, Sendable {
     package private(set) var replica: ReplicaRequest?
     /// Whether the replica needed a copy.
     package private(set) var isFull = false
-    /// The unsent output. While the link is lent, this is only a copy of the feed's output; see
-    /// `Replicator.withLinks`.
+    /// The unsent output. While the I/O threads send on this link (``isLent``), this is only a
+    /// copy; see `Replicator.withLinks`.
     var output = LinkOutput()
-    /// Whether the replica keeps up, so that ``ReplicaFeeds`` has the link.
+    /// Whether the I/O threads send directly to this replica, through ``ReplicaFeeds``. They do so
+    /// while the replica keeps up.
     package internal(set) var isLent = false
-    /// Effects up to here are executed by the replica.
+    /// The offset up to which the replica has acknowledged the stream.
     package private(set) var acknowledged: UInt64 = 0
-    /// Effects up to here are on the replica's device. Nil until it has answered a request.
+    /// The offset up to which the replica has flushed the stream to its disk. Nil until it has
+    /// answered a flush request.
     package private(set) var flushed: UInt64?
     private var awaitsFlush = false
     /// Whether the replica has all keys, and not a part of a copy.
@@ -46,14 +48,14 @@ package struct PrimaryLink: Identifiable, Sendable {
     package private(set) var hasRoom = false
     /// When bytes were last received. A stall of this node moves the time forward.
     package private(set) var heard: Instant
-    /// The end of the stream at the time ``heard``.
+    /// The end offset of the replication stream when the replica last sent something.
     package private(set) var endWhenHeard: UInt64 = 0
     private var input = LinkInput()
     /// Where the next part of the copy begins in its slot.
     private var cursor = SlotCursor()
-    /// The copy contains the stream up to here at least.
+    /// The stream's offset when the latest part of the full copy was read.
     private var copied: UInt64 = 0
-    /// Digests that the replica has sent, in the order of the questions.
+    /// The slot checksums that the replica has sent, in the order in which they were requested.
     private(set) var digests: [(slot: HashSlot, digest: SlotDigest)] = []
 
     init(id: LinkID, at now: Instant) {
@@ -62,7 +64,8 @@ package struct PrimaryLink: Identifiable, Sendable {
         heard = now
     }
 
-    /// Effects up to here are handed to the transport. A feed may be further.
+    /// The offset up to which the stream has been passed to the connection. It may be outdated
+    /// while the I/O threads send on this link.
     package var sent: UInt64 { output.sent }
 
     /// The replica's process; nil until it has said who it is.
@@ -70,7 +73,9 @@ package struct PrimaryLink: Identifiable, Sendable {
 
     // MARK: What the replica says
 
-    /// - Throws: The link has ended.
+    /// Processes bytes received from the replica.
+    ///
+    /// - Throws: The reason why the link must be closed.
     mutating func receive<Partitions, Log>(
         _ bytes: ArraySlice<UInt8>, for store: ReplicatedStore<Partitions, Log>,
         at now: Instant
@@ -225,7 +230,7 @@ package struct PrimaryLink: Identifiable, Sendable {
     ) {
         guard let slot = HashSlot(number) else {
             // A slot that was empty when it was read may have had keys before that. So the copy is
-            // whole at the offset of the last read, and not earlier.
+            // consistent only from the offset at which the last slot was read.
             output.insert(.complete, at: copied)
             phase = .following
             output.isAsking = true

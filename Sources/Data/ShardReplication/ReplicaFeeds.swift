@@ -14,7 +14,8 @@ package protocol LinkOutlet: AnyObject, Sendable {
     func send(_ bytes: [UInt8]) -> Bool
 }
 
-/// The links of the replicas that keep up. ``BacklogAccess`` has their lock.
+/// The connections on which I/O threads send writes directly to replicas, before they reply to
+/// clients. Only a replica that keeps up has such a feed. ``BacklogAccess`` has their lock.
 package struct ReplicaFeeds: Sendable {
     private struct Feed {
         let id: LinkID
@@ -59,7 +60,8 @@ package struct ReplicaFeeds: Sendable {
         return hasWork
     }
 
-    /// - Returns: Whether the replica still keeps up.
+    /// Sends the stream up to `end` to one replica, and returns whether that replica still keeps
+    /// up.
     private mutating func send(_ index: Int, upTo end: UInt64, from log: some BacklogAccess) -> Bool
     {
         var hasMore = true
@@ -87,7 +89,8 @@ package struct ReplicaFeeds: Sendable {
 
     mutating func add(_ link: PrimaryLink, through outlet: any LinkOutlet) {
         feeds.append(Feed(id: link.id, outlet: outlet, output: link.output))
-        // Report no progress, so that the I/O threads send through the feeds before they reply.
+        // Reset the progress, so that the I/O threads send to the new replica before their next
+        // reply.
         onProgress(0)
     }
 
@@ -98,7 +101,7 @@ package struct ReplicaFeeds: Sendable {
 
     func isStopped(_ id: LinkID) -> Bool { feeds.contains { $0.id == id && $0.isStopped } }
 
-    /// The unsent output of a lent link; nil for a link that is not lent.
+    /// The unsent output of a link; nil if the I/O threads do not send on that link.
     subscript(output id: LinkID) -> LinkOutput? {
         get { feeds.first { $0.id == id }?.output }
         set {
@@ -109,12 +112,13 @@ package struct ReplicaFeeds: Sendable {
 }
 
 extension BacklogAccess {
-    /// Hands all effects so far to the kernel, for each replica that keeps up. The caller must not
-    /// hold a partition.
+    /// Sends all writes so far to the socket of each replica that keeps up. The caller must not
+    /// hold the lock of a partition.
     package func feedReplicas() {
         if withFeeds({ $0.send(from: self) }) { wakeReader() }
     }
 
-    /// How far the feed of this link has sent the stream; nil if the link is not lent.
+    /// The offset up to which the I/O threads have sent on this link; nil if they do not send on
+    /// it.
     package func fedOffset(of id: LinkID) -> UInt64? { withFeeds { $0[output: id]?.sent } }
 }

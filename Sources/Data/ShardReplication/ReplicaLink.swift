@@ -6,7 +6,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     /// asking → copying → following, or asking → following.
     package enum Phase: Hashable, Sendable {
         case asking
-        /// The store has a part of the keys, which clients do not see.
+        /// A full copy is arriving. Clients cannot read the keys until it is complete.
         case copying
         case following
     }
@@ -22,16 +22,17 @@ package struct ReplicaLink: Identifiable, Sendable {
     package private(set) var current: Instant?
     /// An end of the primary's stream that the store has not reached, and when it was heard.
     private var goal: (end: UInt64, heard: Instant)?
-    /// Bytes of effects that the store had and the primary's history does not have.
+    /// How many bytes of writes this replica has discarded because its new primary lacks them.
     package private(set) var givenUp: UInt64 = 0
     /// Bytes of the copy that this link has brought.
     package private(set) var copiedBytes = 0
-    /// False while the next primary is chosen: the store's keys may be the best that are left.
+    /// Whether a full copy may replace this replica's data. False during a failover, because that
+    /// data may be the best that is left.
     var acceptsCopy = true
     private var input = LinkInput()
-    /// The beginning of a unit whose rest has not come.
+    /// The received bytes of an incomplete command or transaction.
     private var unit: [UInt8] = []
-    /// The primary's histories, which the store adopts when the copy is complete.
+    /// The primary's replication IDs, which this replica adopts when the full copy is complete.
     private var histories: HistoryChain?
     private var output: [UInt8] = []
     /// The journal bytes that the disk must have before the request is sent. The request names this
@@ -40,11 +41,12 @@ package struct ReplicaLink: Identifiable, Sendable {
     private var progress = KeptProgress()
     /// When the last acknowledgement was sent.
     private var acknowledged: Instant
-    /// Whether the primary waits for the next progress.
+    /// Whether the primary has asked to have the next writes acknowledged at once.
     private var wantsAnswer = false
     /// Digests that the primary has asked for, oldest first.
     private var digests: [PendingDigest] = []
-    /// The flush that the primary has asked for: the ends of the stream and of the journal.
+    /// The primary's pending flush request: the stream offset to report, and how many journal bytes
+    /// must be flushed first.
     private var flush: (offset: UInt64, journaled: UInt64)?
 
     init(
@@ -61,7 +63,7 @@ package struct ReplicaLink: Identifiable, Sendable {
 
     /// Removes and returns the bytes to send to the primary.
     ///
-    /// - Parameter kept: ``StoreDisk/kept``.
+    /// - Parameter kept: How many bytes of the journal are persisted.
     mutating func takeOutput(kept: UInt64) -> [UInt8] {
         guard phase != .asking || kept >= requestNeeds else { return [] }
         return exchange(&output, with: [])
@@ -71,12 +73,14 @@ package struct ReplicaLink: Identifiable, Sendable {
     /// as the request is sent, because the primary's answer may not have arrived yet.
     var mayBringEffects: Bool { phase == .following || phase == .asking && output.isEmpty }
 
-    /// Whether only a part of a unit has come.
+    /// Whether a command or transaction has been received only in part.
     var isWithinUnit: Bool { !unit.isEmpty }
 
     // MARK: What the primary says
 
-    /// - Throws: The link has ended.
+    /// Processes bytes received from the primary.
+    ///
+    /// - Throws: The reason why the link must be closed.
     mutating func receive<Partitions, Log>(
         _ bytes: ArraySlice<UInt8>, into store: ReplicatedStore<Partitions, Log>,
         at now: Instant
@@ -157,7 +161,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     ) {
         primaryOffset = max(primaryOffset, end)
         checkGoal(store)
-        // Keep an earlier goal, because under load the store never reaches the latest end.
+        // Keep the earlier catch-up target. Under load the replica never reaches the primary's
+        // latest offset, so it would never count as caught up.
         if goal == nil { goal = (end, now) }
         checkGoal(store)
     }
@@ -188,7 +193,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     /// asked.
     package var awaitedFlush: UInt64? { flush?.journaled }
 
-    /// Answers the primary if the device has enough of the journal.
+    /// Answers the primary's flush request once enough of the journal is flushed to the disk.
     mutating func noteFlushed(_ byteCount: UInt64) {
         guard let flush, flush.journaled <= byteCount else { return }
         output.add(.flushed(flush.offset))
@@ -229,7 +234,7 @@ private struct KeptProgress: Sendable {
     private struct Step {
         let offset: UInt64
         let isComplete: Bool
-        /// The journal must be kept up to here first.
+        /// How many bytes of the journal must be persisted before this offset is acknowledged.
         let needed: UInt64
     }
 

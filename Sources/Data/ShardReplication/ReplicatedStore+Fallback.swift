@@ -12,12 +12,13 @@
 @_spi(Mutants) package import EmberCluster
 import Keyspace
 
-/// The state of a store when its memory was emptied.
+/// Describes the files that a replica keeps on disk after emptying its memory for a full copy. If
+/// the copy fails, the replica falls back to these files.
 struct Fallback {
-    /// The histories of the files; nil if there are no files, or they have no history.
+    /// The replication IDs of the data in the files; nil if there are no files, or they have none.
     var histories: HistoryChain?
     let offset: UInt64
-    /// ``BacklogAccess/effectsEnd``.
+    /// The end offset of the last write in the files, which excludes any timestamps after it.
     let effectsEnd: UInt64
     let isRecovered: Bool
     let keptBoot: Boot
@@ -53,9 +54,9 @@ struct Fallback {
 /// The complete data of a member, in its memory or in its files.
 package struct CompleteData: Hashable, Sendable {
     package let position: HistoryPosition
-    /// ``ReplicatedStore/isRecovered``.
+    /// Whether the data was loaded from disk, and has not caught up with a primary since.
     package let isRecovered: Bool
-    /// ``ReplicatedStore/keptBoot``.
+    /// The latest process of this node whose acknowledged writes are all in this data.
     package let keptBoot: Boot
 }
 
@@ -84,9 +85,9 @@ extension ReplicatedStore {
         return wantsCopy ? HistoryPosition(history: position.history, offset: 0) : position
     }
 
-    /// Whether `byteCount` more bytes of the stream would leave too little disk space. A log that
-    /// fills the disk could never be replaced, so the replica stops following while a copy of fewer
-    /// keys still fits beside the log.
+    /// Whether `byteCount` more bytes of the replication stream would leave too little disk space.
+    /// An append-only log that fills the disk can never be rewritten. So the replica stops
+    /// replicating while a fresh copy of the keys still fits beside the log.
     func isOutgrown(by byteCount: Int) -> Bool {
         guard let disk else { return false }
         let admission = disk.admission
@@ -101,7 +102,7 @@ extension ReplicatedStore {
 
     // MARK: Another shard
 
-    /// The shard of the keys in the memory or in the files; nil if they are of no history.
+    /// The shard that the data in memory or on disk belongs to; nil if it belongs to none.
     package var shardOfData: ShardID? { (histories ?? fallback?.histories)?.current.shard }
 
     /// Empties the memory, and sets aside what the cluster is not known to hold. Call this before
@@ -117,7 +118,8 @@ extension ReplicatedStore {
                 return departure.isHeld(slot, keysOf: generation, of: own.current.shard)
             }
             var common = hasOrphanedFiles ? nil : own.commonEnd(by: departure.commonEnd(with:))
-            // Damage has cut the base, so nothing says how new its remaining keys are.
+            // Damage has truncated the snapshot in the files, so the age of the remaining keys is
+            // unknown.
             if files.offset == 0, common != .max { common = nil }
             if Mutant.departedWritesDropped.isPlanted { common = .max }
             setAside(&files, after: common, leaving: 0)
@@ -149,8 +151,8 @@ extension ReplicatedStore {
         cutBefore = 0
     }
 
-    /// Gives up all keys, unless they are of this shard. ``lead(_:isFollowed:)`` must follow, which
-    /// replaces the files. Their damage does not concern the new shard.
+    /// Discards all keys unless they belong to `shard`. Call ``lead(_:isFollowed:)`` next, which
+    /// replaces the files, so any damage to the old files no longer matters.
     package func dropKeys(unlessOf shard: ShardID) {
         guard completeData(of: shard) == nil else { return }
         forget()
@@ -177,7 +179,7 @@ extension ReplicatedStore {
         fallback = files
     }
 
-    /// Memory for the values of diverged writes, while their file is written.
+    /// The memory limit for setting aside the values of writes that the primary lacks.
     private static var divergedByteLimit: Int { 256 << 20 }
 
     /// Keeps the writes that others lack: in files of their own, or else with the whole log.
@@ -194,7 +196,7 @@ extension ReplicatedStore {
         if save(units, as: files.number, leaving: byteCount) { files.setAsideNumber = nil }
     }
 
-    /// Writes the text of these units, and their keys if all of them fit.
+    /// Saves these writes to recovery files as text, with their keys' values if all of them fit.
     ///
     /// - Returns: Whether both are durable.
     private func save(_ units: [UInt8], as number: UInt64, leaving byteCount: UInt64) -> Bool {
@@ -222,8 +224,8 @@ extension ReplicatedStore {
 
     // MARK: After a copy that did not reach its end
 
-    /// Reloads the replica's files if its link has ended during a copy. It also reloads them if a
-    /// stalled disk waits for a base, and the emptied store has no keys to write one from.
+    /// Reloads the replica's old files if the link has ended during a full copy. It also does so if
+    /// a stalled disk waits for a log rewrite, which needs the keys in memory.
     func abandonCopy(in shard: ShardID) {
         guard let disk else { return }
         let owesBase = histories == nil && disk.admission.isStalled && disk.mayRewrite

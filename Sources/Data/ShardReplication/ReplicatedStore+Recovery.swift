@@ -4,13 +4,14 @@
 import EmberCluster
 package import Keyspace
 
-/// What the records of a journal say, as far as they are read.
+/// The state of loading a store from the records on its disk.
 struct Recovery {
     /// The last position that was read; nil before the first.
     var position: JournalPosition?
-    /// The slot of the last copy of keys. The slots before it are complete.
+    /// The slot that the snapshot being loaded has reached. The slots before it are complete.
     var copiedSlot = 0
-    /// Whether a base has begun that is not whole. Its copies only repeat earlier records.
+    /// Whether the records belong to an unfinished log rewrite. Its copies of keys are skipped,
+    /// because they only repeat earlier records.
     var skipsCopies = false
     /// The size that this process's journal had before the recovery; 0 at the process's start.
     var journaled: UInt64 = 0
@@ -117,7 +118,8 @@ extension ReplicatedStore {
         let journal = StoreJournal(at: journalPosition, byteCount: found.journaled)
         log.withBacklog { backlog in
             backlog.journal = journal
-            // A new process keeps the stream until the log says what the archive has of it.
+            // After a restart, keep the whole stream on disk until the Raft log says how much is
+            // archived.
             if found.journaled == 0, backlog.marks.last != nil { backlog.marks.keptFrom = 0 }
         }
         hasUnloggedChanges = false
@@ -139,7 +141,7 @@ extension ReplicatedStore {
         journalCluster()
     }
 
-    /// Finds out what the store may lack.
+    /// Determines which acknowledged writes the recovered data may lack.
     private func judge(_ last: JournalPosition?, lacking loss: JournalLoss) {
         isDamaged = last?.isDamaged ?? false
         cutBefore = last?.cutBefore ?? 0
@@ -157,8 +159,8 @@ extension ReplicatedStore {
         keptBoot = former.boot(keptAt: loss == .unflushed ? .unknown : writer.place)
     }
 
-    /// Completes a base that damage has truncated. The slots from `first` on would have only parts
-    /// of their keys and values, so they are emptied.
+    /// Finishes loading a snapshot that damage has truncated. The slots from `first` on would have
+    /// only parts of their keys and values, so they are emptied.
     private func endBase(before first: Int) {
         let units = (first..<HashSlot.count).compactMap { HashSlot($0) }
             .flatMap(EffectHead.unit(emptying:))

@@ -3,35 +3,36 @@ package import Keyspace
 
 /// Who reads a primary's backlog, besides its replicas.
 package enum BacklogReader: Sendable {
-    /// Slots go to another shard, which needs the effects on them.
+    /// A migration, which forwards the writes to the migrating slots to their target.
     case migration
     case export
 }
 
-/// A node's store with the stream of its effects, and the histories of its keys.
+/// A node's keys, together with their replication stream and replication IDs (histories).
 ///
 /// Owner: the ``Replicator``. Threads of clients use the keyspace and the log meanwhile, which have
 /// their own locks.
 package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAccess> {
-    /// How many journal bytes may wait in memory for a slow or full disk before links are not read.
+    /// How many bytes may be queued for a slow or full disk before this node stops reading from its
+    /// replication and migration links.
     private static var waitingByteLimit: Int { 64 << 20 }
-    /// More than the largest value of a client.
+    /// An upper bound for the size of a value that a client can write.
     private static var valueByteLimit: Int { 600 << 20 }
 
     package let keyspace: EmbeddedKeyspace<Partitions>
     package let log: Log
-    /// The histories that the keys have gone through; nil if the store is empty or has only a part
-    /// of a copy.
+    /// The replication IDs of the data, one for each primary that wrote it; nil if the store is
+    /// empty or has only a part of a full copy.
     package internal(set) var histories: HistoryChain?
     /// Whether the keys are from this node's disk, and have not caught up with a primary since.
     /// Other members may have more.
     package internal(set) var isRecovered = false
-    /// The latest process of this node whose acknowledged effects are all in the store.
-    /// ``Boot/none`` if every process may have lost some.
+    /// The latest process of this node whose acknowledged writes are all in the store. It is
+    /// ``Boot/none`` if writes of every process may have been lost.
     package internal(set) var keptBoot = Boot.none
-    /// The process that has the store. Its ``Replicator`` sets this.
+    /// Identifies the current process of this node. The ``Replicator`` sets this.
     package var boot = Boot.none
-    /// The keyspace of the node's cluster. The ``Replicator`` sets this.
+    /// Whether the cluster uses hash slots or numbered databases. The ``Replicator`` sets this.
     package var keyspaceKind = KeyspaceKind.slots
     /// The only nodes that may follow this store; nil: any node may.
     package var followers: [NodeID]?
@@ -44,14 +45,14 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package var disk: (any StoreDisk)? {
         didSet { keyspace.setSavesOrphans(disk != nil) }
     }
-    /// Whether damage has cut the log, and neither a primary nor an operator has confirmed the
-    /// keys since. Such a store does not lead unless an operator wants it to.
+    /// Whether damage has truncated the append-only log, and neither a primary nor an operator has
+    /// confirmed the keys since. Such a node becomes a primary only if an operator asks for it.
     package internal(set) var isDamaged = false
     /// Whether recovery found no history on the disk, and no operator has accepted that. For a
     /// restarted primary, this means that its files are missing.
     package internal(set) var hasFoundNothing = false
-    /// Damage to the files may have truncated the histories that began before this revision; 0
-    /// without damage. A replica that has more of such a history keeps its keys.
+    /// Damaged files may have lost writes of the primaries elected before this revision; 0 without
+    /// damage. A replica that still has such writes keeps its keys.
     package internal(set) var cutBefore: Revision = 0
     /// Describes this process in the journal, so that the next process can find out whether records
     /// are missing. Nil if that is not needed.
@@ -62,12 +63,12 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     var fallback: Fallback?
     /// Whether the memory has a part of another store's keys.
     var isCopying = false
-    /// The slot that a copy or a base has reached, while one fills the store. The slots before it
-    /// are whole.
+    /// The slot that a full copy, or the loading of a snapshot, has reached; nil at other times.
+    /// The slots before it are complete.
     var incompleteSlot: Int?
     /// How many copies from another store have begun.
     package private(set) var copyCount = 0
-    /// Whether an effect of the primary could not be executed, so that only a copy helps.
+    /// Whether a replicated write could not be executed, so that this replica needs a full copy.
     var needsCopy = false
     /// Bytes of the present primary's stream that the disk had no room for; nil if it took all.
     var refusedByteCount: Int?
@@ -75,15 +76,15 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     var isConfirmed = false
     /// Whether the files of a former shard have slots whose keys no running node is known to hold.
     var hasOrphanedFiles = false
-    /// Whether the keys may have changed without an effect in the log.
+    /// Whether the keys may have changed without a record in the replication stream.
     var hasUnloggedChanges = true
-    /// The `isFollowed` argument of the last ``lead(_:isFollowed:)``; nil on a replica.
+    /// Whether this primary has replicas, as passed to ``lead(_:isFollowed:)``; nil on a replica.
     private var isFollowed: Bool?
     private var backlogReaders: Set<BacklogReader> = []
     private var reader = EffectReader()
-    /// The cluster that the slots' generations refer to, according to the recovered journal.
+    /// The cluster that the data on disk belongs to, according to the recovered journal.
     package internal(set) var cluster: ClusterID?
-    /// Where the next copy for the disk begins; nil when none is being made.
+    /// Where the rewrite of the append-only log continues; nil if none is running.
     var nextCopy: (slot: Int, cursor: SlotCursor)?
 
     package init(keyspace: EmbeddedKeyspace<Partitions>, log: Log) {
@@ -91,18 +92,19 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         self.log = log
     }
 
-    /// The offset of the stream that the keys reflect. On a replica it advances by whole units.
+    /// The offset in the replication stream that the keys reflect. On a replica it advances by
+    /// whole commands and transactions.
     package var offset: UInt64 { log.offset }
 
-    /// The current history and offset; nil while the store has no history.
+    /// The current replication ID (history) and offset; nil while the store has none.
     package var position: HistoryPosition? {
         histories.map { HistoryPosition(history: $0.current, offset: offset) }
     }
 
-    /// Bytes that the journal has had so far.
+    /// The total number of bytes queued for the disk so far.
     package var journaled: UInt64 { log.withBacklog { $0.journal?.byteCount ?? 0 } }
 
-    /// ``StoreDisk/kept``; `max` for a store without a disk, which waits for nothing.
+    /// How many bytes of the journal are persisted; `max` without a disk, so that nothing waits.
     var kept: UInt64 { disk?.kept ?? .max }
 
     // MARK: Roles
@@ -126,7 +128,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         // If the log lacks some changes, skip one offset, so that no replica can continue from its
         // old position and miss them.
         if hasUnloggedChanges || histories == nil { log.withBacklog { $0.restart(at: $0.end + 1) } }
-        // Later writes belong to the new history, so the fork comes first.
+        // Begin the new history (replication ID) before accepting writes, because they belong to
+        // it.
         if histories == nil { histories = HistoryChain(history) }
         histories?.fork(to: history, at: offset)
         // Offset 0 is no position in a stream; see ``positionToContinue(in:)``.
@@ -142,7 +145,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         journalCluster()
     }
 
-    /// Sends the keyspace's effects to the log if a replica, a reader or the disk needs them.
+    /// Records all writes in the backlog if a replica, another reader or the disk needs them.
     ///
     /// - Returns: Whether the log gets all effects from now on.
     private func attachLog() -> Bool {
@@ -153,7 +156,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
             return isKept || backlog.journal != nil
         }
         keyspace.setSink(isAttached ? log : nil)
-        // `CHANGEDKEYS` may hand out positions only now that every partition has the sink.
+        // Offer positions to `CHANGEDKEYS` only now that every partition sends its writes to the
+        // backlog.
         log.withBacklog { [histories, cutBefore] backlog in
             if !isAttached { backlog.gapCount += 1 }
             guard isKept, let histories else { return }
@@ -180,7 +184,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
             backlog.journal?.hasPeers = true
             backlog.led = nil
         }
-        // At offset 0 the store has what damage has left of a base, and clients must not read that.
+        // Offset 0 means that only the remains of a damaged snapshot are here. Clients must not
+        // read them.
         let isOfShard = histories?.current.shard == shard && !hasUnloggedChanges && offset > 0
         guard isOfShard else { return forget() }
         keyspace.take(.replica)
@@ -190,7 +195,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
 
     /// Empties the memory. The files stay as they are.
     func forget() {
-        // Writes are refused before the sink is removed, so that it gets all their effects.
+        // Refuse writes before detaching the backlog, so that no write goes unrecorded.
         keyspace.take(.loading)
         keyspace.setSink(nil)
         log.withBacklog { $0.led = nil }
@@ -204,14 +209,14 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         log.withBacklog { $0.isKept = true }
     }
 
-    /// Journals the cluster that the slots' generations refer to. A replica's keyspace has no sink,
-    /// so the keyspace cannot journal that itself.
+    /// Records on disk which cluster the data belongs to. A replica's keyspace is not attached to
+    /// the backlog, so it cannot record that itself.
     package func journalCluster() {
         guard let cluster = keyspace.entered else { return }
         log.withBacklog { $0.enter(cluster) }
     }
 
-    /// Journals the store's position.
+    /// Queues a record of the store's replication position for the disk.
     func note(_ kind: StoreJournal.Kind, settingAside number: UInt64? = nil) {
         var position = journalPosition
         position.setAsideNumber = number
@@ -290,9 +295,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         incompleteSlot = nil
     }
 
-    /// Executes the whole units of a part of the stream.
+    /// Executes the complete commands and transactions in these bytes of the replication stream.
     ///
-    /// - Returns: Their number of bytes.
+    /// - Returns: The number of bytes consumed.
     func apply(effects: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
         try checkRoom()
         if !isCopying, isOutgrown(by: effects.count) {
@@ -305,9 +310,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         return count
     }
 
-    /// Executes the whole units of a part of the copy.
+    /// Executes the complete commands in these bytes of a full copy.
     ///
-    /// - Returns: Their number of bytes.
+    /// - Returns: The number of bytes consumed.
     func apply(copy: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
         try checkRoom()
         let count = try execute(copy)
@@ -318,10 +323,10 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         return count
     }
 
-    /// Executes the whole units that another shard sends with its keys. They may touch these slots
-    /// only.
+    /// Executes the complete commands that a migration's source has sent. They may only touch
+    /// `slots`.
     ///
-    /// - Returns: Their number of bytes.
+    /// - Returns: The number of bytes consumed.
     package func apply(
         arriving units: UnsafeRawBufferPointer, in slots: SlotSet
     ) throws(LinkEnd) -> Int {
@@ -372,7 +377,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Journals a clean shutdown. No effect follows, and the process waits until the disk has all
     /// effects. So the next process has everything, even if the machine restarts meanwhile.
     package func noteStop() {
-        // Without a history there is a part of a copy, or nothing.
+        // Without a replication ID the store is empty or has a partial copy, so there is nothing to
+        // save.
         guard histories != nil else { return }
         writer?.flushesFirst = true
         note(.position)
@@ -382,8 +388,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// it.
     package var isRewriting: Bool { nextCopy != nil }
 
-    /// Begins a base: a copy of all keys in the journal, interleaved with the effects of clients.
-    /// Older records are not needed once the base is complete.
+    /// Begins a rewrite of the append-only log. It journals a base: a copy of all keys, interleaved
+    /// with the writes of clients. Older records are not needed once the base is complete.
     ///
     /// - Returns: False if the store has no history, or a base is already being written.
     package func beginBase() -> Bool {
@@ -423,7 +429,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         return true
     }
 
-    /// Stops the process if the store claims more than it has.
+    /// Stops the process if the store's replication state is inconsistent.
     func checkInvariants() {
         log.withBacklog { $0.checkInvariants() }
         precondition(histories != nil || !isRecovered, "keys of no history count as recovered")

@@ -1,4 +1,4 @@
-/// Times and sizes of the links of a shard.
+/// Timeouts and intervals of the connections between a primary and its replicas.
 package struct ReplicationSettings: Sendable {
     /// How often both ends report their offsets. The reported lag is only this precise. Each
     /// heartbeat costs two packets for each link.
@@ -15,14 +15,15 @@ package struct ReplicationSettings: Sendable {
     /// copy, and without a backoff the attempts would never stop.
     package var copyRetryDelayMax = Duration.seconds(60)
 
-    /// A replica that is quiesced for a failover resumes after this time, if the leader has not
-    /// asked again (see "Leases" in ClusterEngine/DESIGN.md).
+    /// A replica that has paused replication for a failover resumes after this time, unless the
+    /// leader asks again (see "Leases" in ClusterEngine/DESIGN.md).
     package var pauseLimit = Duration.seconds(2)
-    /// How long a replica waits for the next effects that a dead primary has sent. Lower: effects
-    /// on their way may be lost. Higher: a failover waits longer when the primary is only cut off.
+    /// In a failover, how long a replica waits for more writes that the old primary may have sent.
+    /// Lower: writes in flight may be lost. Higher: a failover takes longer when the primary is
+    /// only cut off.
     package var drainLimit = Duration.milliseconds(50)
-    /// The total time for which a replica accepts such effects. It must be below the second that
-    /// the leader waits for the replica's report.
+    /// In a failover, the total time for which a replica keeps accepting the old primary's last
+    /// writes. It must be below the second that the leader waits for the replica's report.
     package var drainLimitMax = Duration.milliseconds(800)
 
     package init() {}

@@ -1,8 +1,8 @@
 // The data thread's side of `ReplicaFeeds`: it lends links, and takes them back.
 
 extension Replicator {
-    /// Lends a link that follows the stream to a feed. Its connection must have taken all earlier
-    /// bytes. Call ``feed(wakingAfter:)`` next.
+    /// Lets the I/O threads send directly to a replica that has caught up. Its connection must have
+    /// accepted all earlier bytes. Call ``feed(wakingAfter:)`` next.
     package func lend(_ id: LinkID, through outlet: any LinkOutlet) {
         guard let index = replicas.firstIndex(where: { $0.id == id }) else { return }
         replicas[index].isLent = true
@@ -12,7 +12,7 @@ extension Replicator {
     /// Sends what is left for the replicas that keep up.
     ///
     /// - Parameter byteCount: The data thread is woken again after this many more bytes are sent.
-    /// - Returns: The links that are not lent any more, because their connections are full.
+    /// - Returns: The links that return to the data thread, because their connections are full.
     package func feed(wakingAfter byteCount: UInt64) -> [LinkID] {
         guard replicas.contains(where: \.isLent) else { return [] }
         return store.log.withFeeds { feeds in
@@ -38,7 +38,8 @@ extension Replicator {
         }
     }
 
-    /// Changes the outputs of the links, lent or not. No feed sends meanwhile.
+    /// Lets `body` change the output of any link. The I/O threads cannot send to replicas
+    /// meanwhile.
     func withLinks(_ body: (inout [PrimaryLink]) -> Void) {
         store.log.withFeeds { feeds in
             for index in replicas.indices {

@@ -4,7 +4,7 @@ package import EmberCluster
 import Keyspace
 
 extension Replicator {
-    /// Compares all slots with all replicas that are complete.
+    /// Starts comparing the checksums of all slots with each replica that has a complete copy.
     package func verify(at now: Instant) {
         verification = Verification(
             of: replicas.filter(\.isComplete).compactMap { $0.replica?.node }, at: now)

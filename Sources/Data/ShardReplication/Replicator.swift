@@ -6,7 +6,7 @@
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
 
-/// The role of a node in its shard, by the log.
+/// The role of a node in its shard, according to the Raft log.
 package struct ReplicationAssignment: Hashable, Sendable {
     package enum Role: Hashable, Sendable {
         /// - isFollowed: Whether the shard has replicas.
@@ -18,7 +18,7 @@ package struct ReplicationAssignment: Hashable, Sendable {
     package let shard: ShardID
     /// Revision at which the shard got its primary.
     package let since: Revision
-    /// The process of this node, as the others know it. A node that is readmitted gets another one.
+    /// Identifies this node's process to the others. It changes if the node is readmitted.
     package let boot: Boot
     package let keyspace: KeyspaceKind
 
@@ -57,7 +57,7 @@ package struct EndedLink: Hashable, Sendable {
 package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> {
     package let store: ReplicatedStore<Partitions, Log>
     package let node: NodeID
-    /// The boot of the last assignment.
+    /// Identifies this node's process, as of its latest role.
     package var boot: Boot { store.boot }
     package let settings: ReplicationSettings
     /// This node's role in its shard; nil until the log has given this process a role.
@@ -89,7 +89,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     private var nextAttempt = Instant.zero
     private var ticked = Instant.zero
     private struct Pause {
-        /// The offset up to which effects are still accepted; 0 if the primary has named none.
+        /// The offset up to which the replica still accepts writes; 0 if the primary has named
+        /// none.
         let target: UInt64
         /// Without a target, effects that are in flight are accepted until this time.
         var drainEnd: Instant
@@ -118,7 +119,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: The log
 
-    /// Takes a new role and ends all links.
+    /// Takes a new role in the shard, and closes all replication links.
     package func follow(_ assignment: ReplicationAssignment, at now: Instant) {
         if assignment.isPrimary || assignment.shard != self.assignment?.shard {
             hasPrimaryLostKeys = false
@@ -126,7 +127,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         self.assignment = assignment
         store.boot = assignment.boot
         store.keyspaceKind = assignment.keyspace
-        // The links end before the new history begins, so that they carry nothing of it.
+        // Close the links first, so that they carry no writes that were made in the new role.
         endAll(.roleChanged, at: now)
         backoff = LinkBackoff()
         nextAttempt = now
@@ -200,8 +201,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Until when a paused replica waits for more effects of a primary that named no target.
     package var drainEnd: Instant? { pause?.target == 0 && primary != nil ? pause?.drainEnd : nil }
 
-    /// Extends the drain, because ``drainEnd`` has passed while bytes from the primary were still
-    /// unread. The time since then does not count against the limit.
+    /// Gives a paused replica more time to read the old primary's last writes, because some were
+    /// still unread at ``drainEnd``. The time since then does not count against the limit.
     package func noteUnreadInput(at now: Instant) {
         guard var moved = pause else { return }
         moved.drainEndMax = moved.drainEndMax.advanced(by: moved.drainEnd.duration(to: now))
@@ -217,14 +218,14 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         pause?.target ?? 0 > 0 && assignment?.isPrimary == false && !store.hasRoom
     }
 
-    /// Whether the stream has stopped for a pause: no link brings more effects.
+    /// Whether replication is paused for a failover, and no more writes can arrive.
     package var isQuiesced: Bool {
         if Mutant.reportedDataMoves.isPlanted { return isPaused }
         return isPaused && primary == nil
     }
 
-    /// During a pause, closes the link to the primary once the target is reached or the drain time
-    /// is over.
+    /// During a failover, closes the link to the old primary once its last writes have arrived, or
+    /// the time to wait for them is over.
     package func endTaking(at now: Instant) {
         if let pause, pause.hasProgress, pause.drainEnd <= now {
             self.pause?.drainEnd = min(pause.drainEndMax, now.advanced(by: settings.drainLimit))
@@ -284,7 +285,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                     endTaking(at: now)
                 }
             } else if let index = replicas.firstIndex(where: { $0.id == id }) {
-                // The replica may acknowledge bytes that the feed has sent, so update `sent` first.
+                // The replica may acknowledge bytes that an I/O thread has sent, so update `sent`
+                // first.
                 if let sent = store.log.fedOffset(of: id) { replicas[index].output.sent = sent }
                 let wasKnown = replicas[index].replica != nil
                 let wasCopying = replicas[index].isFull && !replicas[index].isComplete
@@ -336,7 +338,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
     }
 
-    /// Call this when the disk may have kept more. The primary may wait for an acknowledgement.
+    /// Call this when the disk may have persisted more writes. A replica then acknowledges them if
+    /// its primary is waiting.
     package func diskHasMore(at now: Instant) { primary?.answer(store, at: now) }
 
     private func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {

@@ -12,9 +12,10 @@ package protocol StoreDisk {
     var kept: UInt64 { get }
     /// The writes that the disk has room for.
     var admission: DiskAdmission { get }
-    /// Whether the store should write a new base. A stalled disk then waits for one.
+    /// Whether the append-only log should be rewritten. A stalled disk waits for that rewrite.
     var mayRewrite: Bool { get }
-    /// Where effects wait for the copy of a large slot; nil: in memory.
+    /// Temporary disk storage for writes that queue up while a large slot is copied; nil to keep
+    /// them in memory.
     var spillDisk: (any SpillDisk)? { get }
     /// Whether a copy of so many bytes fits beside all files that are there.
     func hasRoom(for byteCount: Int) -> Bool
@@ -42,16 +43,17 @@ package enum JournalLoss: Hashable, Sendable {
     case unknown
     /// Damage has cut it before the last flush.
     case flushed
-    /// Damage has cut its base, so it has the keys of the first slots only.
+    /// Damage has truncated the snapshot at its start, so it has the keys of the first slots only.
     case slots
 }
 
 /// The process that writes a journal. The next one learns from it whether records may be missing.
 package struct JournalWriter: Hashable, Sendable {
-    /// The last process of the node whose acknowledged effects are all in the store.
-    /// ``Boot/none``: of each process, some may be missing.
+    /// The last process of this node whose acknowledged writes are all in the store. It is
+    /// ``Boot/none`` if writes of every process may be missing.
     package var boot = Boot.none
-    /// The running kernel, and the directory.
+    /// Identifies the running kernel and the data directory, to detect a reboot or a copied
+    /// directory.
     package var place: BootPlace
     /// Whether effects are flushed before they are acknowledged.
     package var flushesFirst: Bool

@@ -33,7 +33,7 @@ package struct StoreJournal: Sendable {
         case whole
     }
 
-    /// Records in the order in which they happened. Units are never cut.
+    /// Journal records in their original order. A command or transaction is never split.
     package struct Batch: Sendable {
         private struct Record {
             var kind: Kind
@@ -47,7 +47,7 @@ package struct StoreJournal: Sendable {
 
         private var bytes: [UInt8] = []
         private var records: [Record] = []
-        /// Large units, which are not copied.
+        /// Large writes, which are kept by reference instead of being copied.
         private var blocks: [EffectBlock] = []
         private var sharedByteCount = 0
         /// The stream's offset after the last record.
@@ -55,13 +55,14 @@ package struct StoreJournal: Sendable {
 
         /// Whether the shard has other members; nil while the store has no role.
         package fileprivate(set) var hasPeers: Bool?
-        /// ``StreamMarks/keptFrom``.
+        /// The offset from which the append-only log must keep the stream for the archive; `max`
+        /// for none.
         package internal(set) var keptFrom = UInt64.max
 
         package init() {}
 
         package var isEmpty: Bool { records.isEmpty }
-        /// Whether a base or a copy of another store begins.
+        /// Whether this batch begins a log rewrite, or a full copy from another node.
         package var beginsBase: Bool {
             records.contains { $0.kind == .base || $0.kind == .restart }
         }
@@ -69,9 +70,9 @@ package struct StoreJournal: Sendable {
 
         package func contains(_ kind: Kind) -> Bool { records.contains { $0.kind == kind } }
 
-        /// Drops the records before the first base, or all records if there is no base. The base
-        /// becomes a `restart`, because the log now has a gap before it, so the base is valid only
-        /// once it is complete.
+        /// Drops the records before the first `base` (log rewrite), or all records if there is
+        /// none. The `base` becomes a `restart`, because the log now has a gap before it, so it is
+        /// valid only once it is complete.
         package mutating func skipToBase() {
             guard let first = records.firstIndex(where: { $0.kind == .base }) else {
                 return removeAll()
@@ -80,13 +81,15 @@ package struct StoreJournal: Sendable {
             records[0].kind = .restart
         }
 
-        /// Drops the records that the first `restart` makes void.
+        /// Drops the records before the first `restart`, which empties the store and makes them
+        /// obsolete.
         package mutating func skipToRestart() {
             if let first = voidingRestart { removeRecords(before: first) }
         }
 
-        /// The index of the first `restart`; nil if a `whole` comes before it. Such a `whole` must
-        /// not be dropped: it needs all records of its base or copy, and may set files aside.
+        /// The index of the first `restart` record, which makes earlier ones obsolete. Nil if a
+        /// `whole` record precedes it, which must be kept: it completes an earlier copy, and may
+        /// set files aside.
         fileprivate var voidingRestart: Int? {
             let first = records.firstIndex { $0.kind == .restart || $0.kind == .whole }
             guard let first, records[first].kind == .restart else { return nil }
@@ -156,7 +159,7 @@ package struct StoreJournal: Sendable {
     private var position: JournalPosition
     /// The ``EnteredCluster/number`` of the cluster in ``position``.
     private var clusterNumber: UInt64 = 0
-    /// ``Batch/hasPeers``.
+    /// Whether the shard has other members; nil while the store has no role.
     var hasPeers: Bool?
     /// Bytes that were journaled since the start. A position counts as one, so every record raises
     /// it.
@@ -205,7 +208,7 @@ package struct StoreJournal: Sendable {
         byteCount &+= UInt64(units.count)
     }
 
-    /// Journals a new position of the store, with the last cluster that the store has entered.
+    /// Appends a record of the store's replication position, and of the cluster that it belongs to.
     mutating func note(_ kind: Kind, _ position: JournalPosition, in entered: EnteredCluster?) {
         let cluster = self.position.cluster
         self.position = position
@@ -219,7 +222,7 @@ package struct StoreJournal: Sendable {
         self.position.isOrphaned = false
     }
 
-    /// Journals that the generations of all slots refer to this cluster from now on.
+    /// Appends a record that the store belongs to this cluster from now on.
     mutating func enter(_ entered: EnteredCluster, offset: UInt64) {
         guard entered.number > clusterNumber else { return }
         let isOther = position.cluster != entered.id
@@ -237,18 +240,20 @@ package struct StoreJournal: Sendable {
 
 /// A store's cluster, histories and offset, as recorded in its journal.
 package struct JournalPosition: Hashable, Sendable {
-    /// The cluster whose log the slots' generations refer to.
+    /// The cluster that the data belongs to. Slot generations are revisions of its Raft log.
     package var cluster: ClusterID?
     package var histories: HistoryChain?
     package var offset: UInt64
     /// The writer of the record; nil for one of an older version.
     package var writer: JournalWriter?
-    /// ``ReplicatedStore/isDamaged``.
+    /// Whether damage has truncated the log, and no primary or operator has confirmed the keys
+    /// since.
     package var isDamaged = false
-    /// ``ReplicatedStore/cutBefore``.
+    /// Damaged files may have lost writes of the primaries elected before this revision; 0 without
+    /// damage.
     package var cutBefore: Revision = 0
-    /// Only in a `whole` record: the number under which the files from before the copy are set
-    /// aside. Never 0.
+    /// The number under which the old files are set aside when a full copy replaces them. It is
+    /// never 0, and only set in a `whole` record, which completes the copy.
     package var setAsideNumber: UInt64?
     /// Whether the files are set aside because no other node is known to hold some of their slots,
     /// and not merely because of their last writes.

@@ -1,29 +1,30 @@
 package import EmberCluster
 import Keyspace
 
-/// The marks of time in a store's stream (see "The archive" in KeyArchive/DESIGN.md), whoever has
-/// written them.
+/// Tracks the timestamps, called marks, in a store's replication stream, whether this node or its
+/// primary wrote them (see "The archive" in KeyArchive/DESIGN.md).
 ///
 /// Owner: the ``Backlog``, under its lock.
 package struct StreamMarks: Sendable {
-    /// Whether a unit that removes all keys gets a mark.
+    /// Whether a timestamp mark is written before each command that removes all keys.
     var isOn = false
     /// The append-only log keeps the stream from this offset on for the archive; `max`: none of it.
     package internal(set) var keptFrom = UInt64.max
-    /// The stream's last mark. A base and a copy for a replica begin with it, so that each later
-    /// primary has it.
+    /// The latest timestamp mark. Log rewrites and full copies begin with it, so that every future
+    /// primary knows it.
     package private(set) var last: TimeMark?
     /// The start and end offsets of the latest run of consecutive marks.
     private var run: (start: UInt64, end: UInt64) = (0, 0)
 
-    /// Moves an offset back over the marks directly before it. Only the latest run of marks is
-    /// known.
+    /// Returns `offset` minus the timestamp marks directly before it. Only the latest consecutive
+    /// marks are known.
     @inline(__always)
     package func offsetBeforeMarks(endingAt offset: UInt64) -> UInt64 {
         offset <= run.end ? min(offset, run.start) : offset
     }
 
-    /// Records the marks among whole units. `start` is their offset in the stream; nil for a copy.
+    /// Finds and records the timestamp marks in `units`. `start` is the offset of these bytes in
+    /// the stream; nil if they belong to a full copy.
     mutating func note(_ units: UnsafeRawBufferPointer, at start: UInt64?) {
         var offset = start ?? 0
         EffectHead.forEachUnit(in: units) { head, body in
@@ -50,8 +51,8 @@ package struct StreamMarks: Sendable {
 }
 
 extension BacklogAccess {
-    /// The end of the stream, without the marks that it ends with. A store that has the stream up
-    /// to here has all writes.
+    /// The end offset of the stream, excluding trailing timestamp marks. A store that has the
+    /// stream up to here has all writes.
     package var effectsEnd: UInt64 { withBacklog { $0.effectsEnd } }
 
     package func flushMarkTime(at now: Int64) -> Int64? {

@@ -24,7 +24,7 @@ package struct Verification: Sendable {
 
     package let begun: Instant
     package private(set) var findings: [Finding]
-    /// The time from which ``timeout`` is measured.
+    /// When the comparison last made progress. ``timeout`` is measured from then.
     private var heard: Instant
     /// The primary's own digests, by slot.
     private var digests: [SlotDigest] = []
