@@ -2,13 +2,15 @@ import EmberCluster
 
 /// The speed of a copy over the last second.
 struct CopyRate: Sendable {
-    /// Nil for the first second, and while nothing is copied.
+    /// The measured speed; nil for the first second, and while nothing is copied.
     private(set) var bytesPerSecond: UInt64?
     private var byteCount = 0
     private var since: Instant
 
     init(at now: Instant) { since = now }
 
+    /// Records the progress of the copy.
+    ///
     /// - Parameter count: The total number of bytes copied so far.
     mutating func note(_ count: Int, at now: Instant) {
         let time = since.duration(to: now)

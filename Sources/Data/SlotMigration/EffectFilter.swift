@@ -1,31 +1,33 @@
 @_spi(Mutants) import EmberCluster
 import Keyspace
 
-/// Picks the effects on some slots out of a node's stream, which may be cut anywhere.
+/// Filters a node's replication stream down to the writes to the migrating slots. The input may be
+/// split at any byte.
 struct EffectFilter: Sendable {
     private enum Treatment {
         case skip
         case pass
-        /// The unit has effects on several slots, so it is collected and then divided.
+        /// The command or transaction writes to several slots, so it is buffered and then split by
+        /// slot.
         case gather
     }
 
     private var slots: SlotSet
-    /// The slots whose copy is complete. Only their effects are forwarded, because the copy of an
-    /// unfinished slot includes its effects.
+    /// The slots whose copy is complete. Only writes to these are forwarded, because the copy of
+    /// any other slot will include its writes.
     private var copied = SlotSet()
-    /// The beginning of a head whose rest has not come.
+    /// The received bytes of an incomplete header.
     private var head: [UInt8] = []
     private var treatment = Treatment.skip
-    /// Bytes of the present unit that have not come yet.
+    /// How many bytes of the current command or transaction have not arrived yet.
     private var rest = 0
     private var gathered: [UInt8] = []
-    /// Set when all keys have been removed. What was copied before is void.
+    /// Whether all keys were removed, as by `FLUSHALL`, so that the copy must start again.
     private(set) var isVoid = false
 
     init(for slots: SlotSet) { self.slots = slots }
 
-    /// Effects on these slots are not wanted any more.
+    /// Stops forwarding the writes to these slots.
     mutating func forget(_ slots: SlotSet) {
         self.slots = self.slots.subtracting(slots)
         copied = copied.subtracting(slots)
@@ -41,7 +43,7 @@ struct EffectFilter: Sendable {
         precondition(!isVoid, "a void copy goes on")
     }
 
-    /// Appends the wanted part of the next bytes.
+    /// Filters the next bytes of the stream, and appends the writes to copied slots to `output`.
     mutating func pass(_ bytes: UnsafeRawBufferPointer, into output: inout [UInt8]) {
         var position = 0
         while position < bytes.count {
@@ -80,7 +82,8 @@ struct EffectFilter: Sendable {
     private mutating func treatment(of unit: EffectHead) -> Treatment {
         guard let slot = unit.slot else { return unit.kind == .mark ? .skip : .gather }
         guard slots.contains(slot) else { return .skip }
-        // Other units empty the slot or change its generation, which makes the copy invalid.
+        // Anything but ordinary commands empties the slot or reassigns it, which invalidates the
+        // copy.
         guard unit.kind == .commands else {
             isVoid = true
             return .skip

@@ -7,13 +7,13 @@ struct LeftBehindSlots: Sendable {
 
     var isEmpty: Bool { parts.isEmpty }
 
-    /// Restarts the delay of the slots, also if they were added before.
+    /// Schedules the keys of these slots for removal. The delay restarts for slots added before.
     mutating func add(_ slots: SlotSet, at now: Instant) {
         for index in parts.indices { parts[index].slots = parts[index].slots.subtracting(slots) }
         parts.append((slots, now))
     }
 
-    /// Drops the keys of slots that have been here for so long.
+    /// Drops the keys of the slots that were added at least `time` ago.
     mutating func drop<Partitions>(
         from keyspace: EmbeddedKeyspace<Partitions>, after time: Duration, at now: Instant
     ) {

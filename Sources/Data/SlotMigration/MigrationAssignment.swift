@@ -1,6 +1,6 @@
 package import EmberCluster
 
-/// The moves of slots that the log asks of a shard's primary.
+/// The migration work that the Raft log currently asks of a shard's primary.
 package struct MigrationAssignment: Hashable, Sendable {
     /// Slots that go to another shard.
     package struct Move: Hashable, Sendable {
@@ -8,7 +8,7 @@ package struct MigrationAssignment: Hashable, Sendable {
         /// The slots that have not moved yet.
         package let slots: SlotSet
         package let target: ShardID
-        /// ``Shard/primarySince`` of the target.
+        /// The revision at which the target shard got its current primary.
         package let targetSince: Revision
         /// The target's primary, and where clients reach it.
         package let node: NodeID
@@ -25,15 +25,17 @@ package struct MigrationAssignment: Hashable, Sendable {
     package let slots: SlotSet
     /// The moves from this shard, in the order in which they run.
     package let moves: [Move]
-    /// The slots of this shard that are changing hands.
+    /// The slots of this shard whose commands are paused for a cutover.
     package let pauses: [SlotPause]
     /// Slots that migrations have taken from this shard, or have failed to bring. Keys that are
     /// still here are of no use.
     package let abandoned: SlotSet
-    /// The open slots of which this shard is the source or the target, ascending.
+    /// The slots that move key by key (`CLUSTER SETSLOT`) from or to this shard, in ascending
+    /// order.
     package let openSlots: [OpenSlotAssignment]
 
-    /// The last entry that all I/O threads must have seen before keys may leave or arrive.
+    /// The revision of the last Raft log entry that paused or opened slots. All I/O threads must
+    /// have seen it before keys may leave or arrive.
     package var barrier: Revision? { (pauses.map(\.id) + openSlots.map(\.entry.opening)).max() }
 
     /// Derives the assignment of a node from the applied state. Nil while it leads no shard, and
@@ -73,7 +75,7 @@ extension ClusterState {
 }
 
 extension MigrationAssignment.Move {
-    /// Nil if nothing is left to move.
+    /// Describes the unfinished part of `move`. Fails if no slots are left to move.
     fileprivate init?(
         _ move: SlotMove, of job: JobID, _ options: MigrationOptions, from shard: ShardID,
         in state: ClusterState
@@ -97,11 +99,11 @@ package struct MigrationSettings: Sendable {
     package var pauseLimit = Duration.seconds(1)
     /// How often the proposal to resume paused slots is repeated.
     package var repetitionInterval = Duration.milliseconds(500)
-    /// The slots are paused when the target lacks at most so many bytes. Lower: more rounds under
-    /// load. Higher: clients wait longer.
+    /// The cutover begins when the target lacks at most this many bytes. Lower: more catch-up
+    /// rounds under load. Higher: clients wait longer.
     package var lagLimit: UInt64 = 256 << 10
-    /// After so many rounds the slots are paused, whatever the target lacks. Otherwise a migration
-    /// would not end while clients write as fast as the link carries.
+    /// The cutover begins after this many catch-up rounds, however far the target lags. Otherwise a
+    /// migration would never end while clients write as fast as the link carries.
     package var roundLimit = 8
     /// The first pause before a link is opened again; doubled with each failure in a row.
     package var retryDelay = Duration.milliseconds(20)

@@ -46,7 +46,8 @@ public final class MigrationNode {
 
     /// How many bytes of writes a target may lag behind. Beyond that, the copy begins again.
     private static let backlogByteLimit = 64 << 20
-    /// The maximum number of keys that one tick expires, and that it frees, to bound its duration.
+    /// The maximum number of keys that one tick expires, and also the maximum that it frees. This
+    /// keeps ticks short.
     private static let upkeepKeyLimit = 10_000
     /// Keys of slots that were lost in another way than by a migration are dropped after this time.
     private static let outdatedKeyDelay = Duration.seconds(60)
@@ -56,7 +57,8 @@ public final class MigrationNode {
     private let wallClock: () -> Int64
     private var state: ClusterState?
     private var stateCount: UInt64 = 0
-    /// Slots whose keys have arrived, and that this node has asked the log for.
+    /// Slots whose keys have arrived, and whose ownership this node has requested from the Raft
+    /// log.
     private var claimed = SlotSet()
 
     private var keyspace: EmbeddedKeyspace<UnguardedPartitions> { mover.store.keyspace }

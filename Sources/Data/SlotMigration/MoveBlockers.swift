@@ -1,13 +1,12 @@
 import EmberCluster
 
-/// The blockers that the records of migration jobs show. Each blocker is proposed once.
+/// Reports why a migration is stuck, by proposing blockers for its job. Each is proposed once.
 struct MoveBlockers: Sendable {
     private var reported: Set<JobID> = []
     /// The batch that the target was asked to replicate and persist, and when it was asked.
     private var awaited: (phase: SlotSender.Phase, batch: SlotSet, since: Instant)?
 
-    /// - Parameter assignment: A new primary's assignment, which shows the blockers that the former
-    ///   primary has reported.
+    /// Starts with the blockers that a former primary has reported, as listed in `assignment`.
     init(reportedBefore assignment: MigrationAssignment?) {
         reported = Set((assignment?.moves ?? []).filter(\.isObstructed).map(\.job))
     }

@@ -9,10 +9,10 @@ import ShardReplication
 struct MoveOffer: Hashable, Sendable {
     let node: NodeID
     let source: ShardID
-    /// ``Shard/primarySince`` of the source.
+    /// The revision at which the source shard got its current primary.
     let sourceSince: Revision
     let target: ShardID
-    /// ``Shard/primarySince`` of the target, by what the source knows of the log.
+    /// The revision at which the target shard got its current primary, as far as the source knows.
     let targetSince: Revision
 }
 
@@ -32,7 +32,8 @@ enum MoveMessage {
     case begin(SlotSet)
     /// How many bytes of the source's memory the keys of the last `begin` take.
     case size(UInt64)
-    /// Bytes of units of effects. A unit may be split over several messages at any point.
+    /// Copied keys and forwarded writes, encoded as in the replication stream. A command may be
+    /// split over several messages at any point.
     case units(UnsafeRawBufferPointer)
     /// Asks the target to replicate and persist everything so far. It answers with `secured` and
     /// the same number.
@@ -53,7 +54,7 @@ enum MoveMessage {
 
     static let unitsKind: UInt8 = 66
 
-    /// - Returns: Nil for a message of a later version.
+    /// Decodes the body of a message. Returns nil for a kind that only a later version knows.
     static func read(
         kind: UInt8, _ body: UnsafeRawBufferPointer
     ) throws(LinkEnd) -> MoveMessage? {

@@ -32,7 +32,7 @@ struct MoveRecords: Sendable {
         }
     }
 
-    /// Records a pause, during which clients of some slots of the move have waited.
+    /// Records how long clients had to wait during one cutover of this move.
     mutating func note(pause: Duration, for job: JobID, to target: ShardID) {
         self[job, target].pauseCount += 1
         self[job, target].pauseTime += pause

@@ -3,11 +3,13 @@ package import ShardReplication
 
 /// What a ``SlotMover`` asks its owner to do, in order.
 package enum MoverAction: Sendable {
-    /// Open a connection. ``SlotMover/write(_:into:limit:at:)`` has its first bytes.
+    /// Open a connection to the node, and then call ``SlotMover/write(_:into:limit:at:)`` to get
+    /// the first bytes to send.
     case connect(LinkID, to: NodeID)
     /// Send these last bytes if the connection takes them at once, and close it.
     case close(LinkID, farewell: [UInt8])
-    /// From now on commands for exactly these slots wait, and are not redirected to their source.
+    /// Make commands for these slots wait during the cutover, instead of redirecting them to the
+    /// source. The set replaces that of the previous claim.
     case claim(SlotSet)
     /// Propose the command to the log, and then call ``SlotMover/proposalEnded(_:isDecided:at:)``.
     case propose(ClusterCommand)

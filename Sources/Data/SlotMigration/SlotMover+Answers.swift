@@ -3,7 +3,7 @@ import Keyspace
 import ShardReplication
 
 extension SlotMover {
-    /// The answer of this node, which has these slots as the primary of its shard.
+    /// Answers another node's question about `slots`, which this node serves as the primary.
     package func answer(to question: PrimaryQuestion, about slots: SlotSet) -> PrimaryAnswer {
         switch question {
         case .weights(let measure): .weights(store.keyspace.weights(of: slots, by: measure))
@@ -20,7 +20,7 @@ extension SlotMover {
         }
     }
 
-    /// Bytes of the stream that the present target has not been sent.
+    /// How many bytes of the replication stream the current migration target lags behind.
     package var backlogByteCount: UInt64 { sender?.lag(behind: store.offset) ?? 0 }
 
     /// The memory that is free for keys from other shards. Arriving keys are not deducted, because

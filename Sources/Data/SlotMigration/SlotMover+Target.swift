@@ -149,7 +149,8 @@ extension SlotMover {
         }
     }
 
-    /// Drops keys that wait for their cut-over when this node's own clients need their memory.
+    /// Drops migrated keys that still wait for the cutover, if this node's own clients need the
+    /// memory.
     func dropArrivalsIfFull(at now: Instant) {
         for receiver in receivers where store.keyspace.roomForArrivals() ?? 0 < 0 {
             if keyCount(in: receiver.batch) > 0 { end(receiver.id, .noMemory, at: now) }
@@ -164,7 +165,8 @@ extension SlotMover {
         return (secureRequests + takeovers.awaitedOffsets).max()
     }
 
-    /// The replicas that could take over, and the disk, have the stream up to these offsets.
+    /// Reports up to which offsets the promotable replicas and the disk have the replication
+    /// stream.
     package func secured(replicated: UInt64, flushed: UInt64, at now: Instant) {
         var offset = min(replicated, flushed)
         if Mutant.commitBeforeReplicas.isPlanted { offset = flushed }

@@ -19,11 +19,12 @@ package import ShardReplication
 
 /// Sends and receives whole slots for one primary. Owner: the data thread.
 package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
-    /// Slots of this shard that the log has paused.
+    /// Slots of this shard whose commands are paused for a cutover.
     private struct OpenPause {
         let entry: SlotPause
         let since: Instant
-        /// Whether the target may have received everything, and so may ask the log for the slots.
+        /// Whether the target may have received everything, and so may request ownership of the
+        /// slots.
         var isComplete = false
         /// When the log was asked to end the pause.
         var askedAt: Instant?
@@ -49,7 +50,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// The backoff of each target: its consecutive failures, and when its next link may be opened.
     private var delays: [ShardID: (since: Revision, failures: Int, next: Instant)] = [:]
     private var blockers = MoveBlockers(reportedBefore: nil)
-    /// Since when each attempt has failed for lack of memory at a target.
+    /// For each target, since when all attempts have failed because it lacks memory.
     private var fullSince: [ShardID: Instant] = [:]
     private var lastHeartbeat = Instant.zero
     private var pause: OpenPause?
@@ -161,8 +162,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         if let last = sender.pause, last != pause?.entry.id {
             return portionDecided(sender.portion, rest: move, at: now)
         }
-        // Accept only a pause of this portion. If that of an earlier link came first, both are
-        // ended.
+        // Accept only a pause of these very slots. If an earlier link's pause was committed first,
+        // both pauses are cancelled.
         if case .pausing = sender.phase, let open = pause?.entry, open.move.slots == sender.portion
         {
             self.sender?.paused(at: open.id)
@@ -214,7 +215,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     private func beginBatch(of move: MigrationAssignment.Move) {
-        // If the cut-over has to wait, the batch is all slots of the move.
+        // If the cutover is deferred, copy all slots of the move in one batch.
         let batch = move.options.allowsCutOver ? portion(of: move.slots, move.options) : move.slots
         sender?.begin(batch, byteCount: store.keyspace.memory(of: batch), at: store.offset)
         if !move.options.allowsCutOver { reportPhase("copying", of: move) }
@@ -223,7 +224,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Chooses the slots that change owner together next. Each change costs two entries of the log,
     /// so more slots are taken at once if they have few keys.
     private func portion(of slots: SlotSet, _ options: MigrationOptions) -> SlotSet {
-        // Under a rate limit, keep portions small enough to show progress ten times a second.
+        // Under a rate limit, move few enough slots at once to show progress ten times a second.
         let byteLimit = min(
             settings.lightByteLimit, options.rateLimit > 0 ? options.rateLimit / 10 : .max)
         var count = 0
@@ -245,7 +246,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         guard let sender, case .draining(let pause) = sender.phase, pause <= revision else {
             return
         }
-        // Keys and fields may still expire. Repeat until count, sample and offset belong together.
+        // Keys and fields may still expire, so repeat until the offset is the same before and
+        // after.
         var count = 0
         var end = store.offset
         var sample: SlotSample?
@@ -269,7 +271,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     package func proposalEnded(_ command: ClusterCommand, isDecided: Bool, at now: Instant) {
         switch command {
         case .pauseSlots:
-            // If the pause is still committed later, `endLatePause` ends it, as it has no sender.
+            // If the pause is committed later after all, `endLatePause` cancels it.
             if case .pausing = sender?.phase {
                 endSender(
                     .refused(
@@ -326,7 +328,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             return
         }
         guard sender.move.options.allowsCutOver else {
-            // The job may have got these options in the middle of a smaller batch.
+            // The cutover may have been deferred while a smaller batch was being copied.
             guard sender.batch == sender.move.slots else { return beginBatch(of: sender.move) }
             self.sender?.awaitCutOver()
             actions += blockers.end(of: sender.move.job)
@@ -410,7 +412,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {
         if sender?.id == id { return endSender(reason, at: now) }
         guard let index = receivers.firstIndex(where: { $0.id == id }) else { return }
-        // Complete slots that wait for the log are kept.
+        // Discard the keys of unfinished slots. Complete slots stay until the log decides their
+        // owner.
         store.keyspace.cancelArrival(in: receivers.remove(at: index).batch)
         close(id, reason)
     }
@@ -421,7 +424,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         guard let sender else { return }
         let move = sender.move
         switch (sender.phase, reason) {
-        // The target has refused the keys, and does not ask the log for the slots.
+        // The target has refused the keys, so it will not request ownership of the slots.
         case (.complete, .refused): break
         case (.complete, _): pause?.isComplete = true
         default: break

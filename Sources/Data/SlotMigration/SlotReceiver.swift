@@ -2,7 +2,8 @@ package import EmberCluster
 import Keyspace
 package import ShardReplication
 
-/// The target's end of a move: keeps the keys that come where no client sees them.
+/// The target's end of a migration. It stores the arriving keys, hidden from clients until the
+/// cutover.
 package struct SlotReceiver: Identifiable, Sendable {
     /// The source's request that the target replicate and persist what it has received.
     struct SecureRequest: Sendable {
@@ -19,7 +20,7 @@ package struct SlotReceiver: Identifiable, Sendable {
     package internal(set) var heard: Instant
     var input = LinkInput()
     var secureRequests: [SecureRequest] = []
-    /// The beginning of a unit whose rest has not come.
+    /// The received bytes of an incomplete command or transaction.
     private var unit: [UInt8] = []
     private var output: [UInt8] = []
 
@@ -37,7 +38,7 @@ package struct SlotReceiver: Identifiable, Sendable {
     /// Removes slots from the batch, because all their keys have arrived.
     mutating func finish(_ slots: SlotSet) { batch = batch.subtracting(slots) }
 
-    /// Executes whole units and keeps the rest.
+    /// Executes the complete commands in `bytes`, and buffers an incomplete one at the end.
     mutating func execute<Partitions, Log>(
         _ bytes: UnsafeRawBufferPointer, in store: ReplicatedStore<Partitions, Log>
     ) throws(LinkEnd) {
@@ -48,7 +49,7 @@ package struct SlotReceiver: Identifiable, Sendable {
 
     var isBetweenUnits: Bool { unit.isEmpty }
 
-    /// Memory of the unit whose rest has not come.
+    /// How many bytes of an incomplete command or transaction are buffered.
     var bufferedByteCount: Int { unit.count }
 
     func checkInvariants() {

@@ -19,20 +19,21 @@ package struct SlotSender: Identifiable, Sendable {
         /// The target replicates and persists what it has received, so that little is left to do
         /// during the pause, when clients wait.
         case securing(round: Int)
-        /// The target has the keys and receives further changes, while the cut-over has to wait.
+        /// The target has all keys and receives further writes, until the cutover is allowed.
         case ready
         /// The log is asked to pause the slots.
         case pausing
         /// The log has paused the slots, but an I/O thread may still be executing a command.
         case draining(Revision)
-        /// Nothing changes the slots any more. The rest, up to `end`, is on its way.
+        /// The slots are paused, and their last writes, up to the offset `end`, are being sent.
         case finishing(Revision, end: UInt64)
-        /// The target has been sent everything, and asks the log for the slots.
+        /// The target has been sent everything, and requests ownership of the slots from the Raft
+        /// log.
         case complete(Revision)
     }
 
     private struct Part {
-        /// The part reflects the stream up to this offset.
+        /// The offset of the replication stream at which this part of the copy was read.
         let offset: UInt64
         let bytes: [UInt8]
         /// The slot whose copy ends with this part.
@@ -48,7 +49,7 @@ package struct SlotSender: Identifiable, Sendable {
     /// The slots of the batch that are paused and handed over together.
     package private(set) var portion = SlotSet()
     package private(set) var heard: Instant
-    /// Copied since the link was opened, in bytes of effects.
+    /// How many bytes have been copied since the link was opened.
     package private(set) var copiedByteCount = 0
     private var slots: [HashSlot] = []
     /// Where the next part of the copy begins in its slot.
@@ -56,15 +57,15 @@ package struct SlotSender: Identifiable, Sendable {
     /// Bytes of the current slot that are copied.
     private(set) var slotByteCount = 0
     private var filter = EffectFilter(for: SlotSet())
-    /// Effects up to here are sent.
+    /// The offset of the replication stream up to which writes have been forwarded.
     package private(set) var sent: UInt64 = 0
     private var part: Part?
     private var allowance: CopyAllowance
     private(set) var rate: CopyRate
-    /// The number of keys in the portion, counted once nothing changes it any more.
+    /// The number of keys in the slots being cut over, counted once those slots are paused.
     private(set) var keyCount = 0
     private var sample: SlotSample?
-    /// These bytes are sent first.
+    /// Queued messages, which are sent before any further keys or writes.
     private var output: [UInt8] = []
     private var input = LinkInput()
 
@@ -77,7 +78,7 @@ package struct SlotSender: Identifiable, Sendable {
         output.add(.offer(offer))
     }
 
-    /// The pause of the batch, if the log has made it.
+    /// The revision of the Raft log entry that paused the slots for the cutover; nil before that.
     package var pause: Revision? {
         switch phase {
         case .copying, .securing, .ready, .pausing: nil
@@ -134,7 +135,7 @@ package struct SlotSender: Identifiable, Sendable {
 
     mutating func awaitCutOver() { phase = .ready }
 
-    /// The log is asked to pause these slots of the batch.
+    /// Records that a pause of these slots has been proposed, to begin their cutover.
     mutating func askForPause(of portion: SlotSet) {
         self.portion = portion
         phase = .pausing
@@ -142,7 +143,7 @@ package struct SlotSender: Identifiable, Sendable {
 
     mutating func paused(at pause: Revision) { phase = .draining(pause) }
 
-    /// Begins to send the rest of the portion, which nothing changes any more.
+    /// Begins to send the last writes of the paused slots, up to the offset `end`.
     mutating func finish(
         _ pause: Revision, keyCount: Int, sample: SlotSample?, at end: UInt64
     ) {
@@ -151,7 +152,7 @@ package struct SlotSender: Identifiable, Sendable {
         phase = .finishing(pause, end: end)
     }
 
-    /// Removes the portion from the batch, because the target owns it now.
+    /// Removes the slots that were just cut over from the batch, because the target owns them now.
     ///
     /// - Returns: Whether the batch has more slots.
     mutating func finishPortion() -> Bool {
@@ -226,7 +227,7 @@ package struct SlotSender: Identifiable, Sendable {
             return true
         }
         if let part {
-            // Send the effects that precede the part first.
+            // First send the writes that happened before this part of the copy was read.
             guard sent >= part.offset else {
                 return try forward(into: &output, upTo: part.offset, from: store)
             }

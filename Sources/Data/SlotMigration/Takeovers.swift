@@ -6,7 +6,7 @@ package struct Takeovers: Sendable {
         /// The revision of the entry that paused the slots.
         package let id: Revision
         package let slots: SlotSet
-        /// Replicas and disk must have the stream up to here before the log is asked.
+        /// The offset that replicas and disk must reach before the target requests ownership.
         package let offset: UInt64
         /// Whether the proposal to take over the slots is in flight.
         fileprivate var isProposed = false
@@ -16,12 +16,13 @@ package struct Takeovers: Sendable {
     }
 
     package private(set) var open = OrderedTable<Takeover>()
-    /// The slots of the last ``MoverAction/claim(_:)``.
+    /// The slots whose commands the I/O threads were last asked to hold, with
+    /// ``MoverAction/claim(_:)``.
     private var claimed = SlotSet()
 
     var isEmpty: Bool { open.isEmpty }
 
-    /// Offsets of the stream that must be safe before the log is asked.
+    /// The stream offsets that replicas and disk must reach before takeovers can be proposed.
     var awaitedOffsets: [UInt64] { open.filter { !$0.isProposed }.map(\.offset) }
 
     func overlap(_ slots: SlotSet) -> Bool {
@@ -43,8 +44,8 @@ package struct Takeovers: Sendable {
         open[finished.pause] = Takeover(id: finished.pause, slots: finished.slots, offset: offset)
     }
 
-    /// Proposes to take over the slots whose keys are replicated and persisted. The claim precedes
-    /// the proposal, so that clients whom the source redirects early wait here.
+    /// Proposes to take over the slots whose keys are replicated and persisted. Their commands are
+    /// put on hold first, so that clients whom the source redirects early wait here.
     ///
     /// - Parameter timeout: How long clients may wait for the answer.
     mutating func secured(
@@ -72,7 +73,8 @@ package struct Takeovers: Sendable {
 
     mutating func removeAll() { open = OrderedTable() }
 
-    /// Returns a claim for the I/O threads if the claimed slots have changed.
+    /// Returns an action that tells the I/O threads which slots' commands must wait, if that has
+    /// changed.
     mutating func updateClaim(at now: Instant) -> [MoverAction] {
         let slots = open.filter { now < $0.claimedUntil ?? .zero }
             .reduce(SlotSet()) { $0.union($1.slots) }

@@ -17,12 +17,12 @@ package struct ActiveExpiry {
     package static let idleInterval = Duration.seconds(1)
     /// The time between two cycles while keys are overdue: enough to read the thread's sockets.
     package static let pause = Duration.microseconds(100)
-    /// The time of a cycle while expiry keeps up with the writes.
+    /// How long one expiry cycle may run while expiry keeps up with the writes.
     package static let budgetMin = Duration.milliseconds(1)
     /// The longest cycle. It is well below the time after which a thread counts as stuck.
     package static let budgetMax = Duration.milliseconds(250)
-    /// Keys that are overdue by so many milliseconds give expiry as much time as the clients had.
-    /// Lower: clients wait longer in a burst. Higher: more dead keys in memory.
+    /// When the oldest expired key is overdue by this many milliseconds, expiry gets as much time
+    /// as the clients had. Lower: clients wait longer in a burst. Higher: more dead keys in memory.
     private static let parityLag: Int64 = 250
     /// Expiry gets at most this multiple of the clients' time.
     private static let shareMax: Int64 = 4

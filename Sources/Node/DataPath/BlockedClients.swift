@@ -4,9 +4,9 @@ import Keyspace
 
 /// The clients of one I/O thread that wait for keys (see "Blocked clients" in Keyspace/DESIGN.md).
 ///
-/// Their waiters lie in the partitions, where writes serve them. A partition knows neither the
-/// lease nor the routing. So this type decides when a wait must end because of them, and under
-/// which lease the reply of a served waiter leaves.
+/// A write to the key serves a blocked client inside the keyspace, which knows neither the lease
+/// nor the routing. So this type decides when a wait must end because of those, and which lease the
+/// reply to a served client depends on.
 package struct BlockedClients<Client> {
     private struct Entry {
         let client: Client
@@ -28,7 +28,7 @@ package struct BlockedClients<Client> {
 
     package var isEmpty: Bool { entries.isEmpty }
 
-    /// A command has blocked, perhaps not for the first time.
+    /// Registers a client whose command has blocked, which may happen repeatedly for one command.
     ///
     /// - Parameters:
     ///   - readsCopy: Whether the command only reads, and the client has said `READONLY`.
@@ -44,9 +44,10 @@ package struct BlockedClients<Client> {
 
     package mutating func remove(id: UInt64) { entries[id] = nil }
 
-    /// The clients whose requests must be routed again, in the order of their ids. That includes
-    /// all clients in an open slot, whose rules change without a new routing, and all clients in a
-    /// closed slot, where only the request itself shows whether it is a write.
+    /// Returns the blocked clients whose requests must be routed again, ordered by id. That
+    /// includes all clients in a slot that moves key by key, because keys leave without a routing
+    /// change. It also includes all clients in a slot closed by an operation, which may refuse only
+    /// writes.
     package mutating func displaced(by gate: ServingGate) -> [Client] {
         lease = gate.replyLease ?? lease
         let displaced = entries.filter { !Self.mayStay($0.value, gate) }
@@ -65,8 +66,8 @@ package struct BlockedClients<Client> {
         }
     }
 
-    /// The lease that the reply of a served waiter depends on. It may have been returned since, as
-    /// for any other reply; see ``UnsentReplies``.
+    /// Returns the lease that the reply to an unblocked client depends on. The node may have given
+    /// that lease up since, which ``UnsentReplies`` checks as for any other reply.
     ///
     /// - Returns: Nil if another node may have been the primary since the command blocked. The
     ///   reply must not leave then.

@@ -14,7 +14,8 @@ struct BroadcastTable: Sendable {
 
     private struct Change {
         let key: [UInt8]
-        /// The client that has made all changes of the key; otherwise 0.
+        /// The id of the client that made all changes to the key; 0 if there was no single such
+        /// client.
         var author: UInt64
 
         var cost: Int { InvalidationList.cost(ofKey: key.count) }
@@ -25,7 +26,7 @@ struct BroadcastTable: Sendable {
     private var subscriptionCount = 0
     /// The changed keys, by index in ``prefixes``. They are sent before that array changes.
     private var changes: [Int: [Change]] = [:]
-    /// The cost of the changes.
+    /// The approximate size of the invalidations for the recorded changes, in bytes.
     private var cost = 0
 
     /// Whether the changes exceed the cost limit. Further changes are then not recorded, and all

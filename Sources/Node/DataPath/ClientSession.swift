@@ -36,7 +36,7 @@ package final class ClientSession {
 
     // MARK: Transactions
 
-    /// `MULTI`
+    /// Executes `MULTI`, which starts a transaction.
     package func begin(into reply: inout ReplyWriter) {
         guard transaction == nil else { return reply.error("ERR MULTI calls can not be nested") }
         transaction = Transaction()
@@ -61,7 +61,8 @@ package final class ClientSession {
         var request = ServingGate.Request(
             id, frame, at: route, readsCopies: thread.readsCopies, in: thread.database)
         request.author = thread.author
-        // Queueing writes nothing, so only `EXEC` needs room on the disk and the links.
+        // Queueing writes nothing, so the checks of disk space and replication lag are left to
+        // `EXEC`.
         request.write = nil
         let isAdmitted = admit(request, thread, into: &reply) {
             OpenSlotRequest(spec, frame, by: $0, thread.asking)
@@ -100,7 +101,7 @@ package final class ClientSession {
     /// Marks the transaction as failed after an error in queueing, so that `EXEC` refuses it.
     package func abort() { transaction?.abort() }
 
-    /// `DISCARD` also ends the watches.
+    /// Executes `DISCARD`, which drops the queued commands and unwatches all keys.
     package func discard(_ thread: some CommandThread, into reply: inout ReplyWriter) {
         guard transaction != nil else { return reply.error("ERR DISCARD without MULTI") }
         reset(thread)
@@ -115,7 +116,7 @@ package final class ClientSession {
         reply.error(text: "EXECABORT Transaction discarded because of: \(reason)")
     }
 
-    /// Ends transaction and watches.
+    /// Drops the open transaction, and unwatches all keys.
     package func reset(_ thread: some CommandThread) {
         transaction = nil
         unwatch(thread)
@@ -182,8 +183,8 @@ package final class ClientSession {
         }
     }
 
-    /// Whether the queued commands should run. If not, the reply is written here, or comes later
-    /// for a change of slots.
+    /// Whether the queued commands should run. If not, the reply is written here, except for a
+    /// transaction of commands such as `CLUSTER ADDSLOTS`, whose reply comes later.
     private func mayExecute(
         _ transaction: Transaction, watching watched: Watches, _ thread: some CommandThread,
         into reply: inout ReplyWriter
@@ -216,8 +217,8 @@ package final class ClientSession {
         return admission
     }
 
-    /// The checks that need the store: whether the keys of an open slot are on this side, and
-    /// whether a replica has a complete copy.
+    /// Makes the checks that need the store: whether the keys of a slot that moves key by key are
+    /// on this node, and whether a replica has a complete copy.
     private static func admitKeys(
         of transaction: Transaction, by verdict: ServingGate.Verdict,
         in unit: borrowing KeyspaceUnit, _ thread: some CommandThread, _ reply: inout ReplyWriter
@@ -270,7 +271,7 @@ package final class ClientSession {
         reply.ok()
     }
 
-    /// `UNWATCH` without its reply.
+    /// Unwatches all keys, as `UNWATCH` does, but writes no reply.
     package func unwatch(_ thread: some CommandThread) {
         guard isWatching else { return }
         thread.keyspace.release(watched.keys)
@@ -319,11 +320,11 @@ package final class ClientSession {
 /// The I/O thread that executes the commands of a session.
 package protocol CommandThread {
     associatedtype Partitions: PartitionAccess
-    /// The table that the ids of its commands come from.
+    /// The command table, in which each ``CommandID`` is defined.
     var commands: CommandTable { get }
     var gate: ServingGate { get }
     var keyspace: EmbeddedKeyspace<Partitions> { get }
-    /// Wall clock at the last refresh of the gate, in Unix milliseconds.
+    /// The wall clock in Unix milliseconds, as read when the thread last checked lease and routing.
     var wallMilliseconds: Int64 { get }
     /// The database that the client has selected; nil in the keyspace `slots`.
     var database: Database? { get }
@@ -335,7 +336,8 @@ package protocol CommandThread {
     var asking: Asking? { get }
     /// The client-side caching mode of the client's present command.
     var tracker: Tracker { get }
-    /// See ``KeyspaceCall/flushReport``.
+    /// Receives what a `FLUSHALL` or `FLUSHDB` has removed; nil if the thread does not need to
+    /// know.
     var flushReport: Unmanaged<FlushReport>? { get }
     /// The work to do when a script or transaction commits; nil if this thread never has any.
     var commitActions: CommitActions? { get }
@@ -348,12 +350,12 @@ package protocol CommandThread {
     /// Postpones the present command: it gets no reply now, and is executed again later.
     func wait(for reason: RequestWait)
 
-    /// Marks the reply as depending on keys, so that it waits for the lease and for the effects
-    /// written so far.
+    /// Marks the reply as depending on keys. It is then sent only under a valid lease, and once the
+    /// writes so far are replicated and persisted as configured.
     func dependOnKeys()
 
-    /// Executes a command of a transaction that is not the keyspace's. No partition is locked then,
-    /// unless its rule is ``TransactionRule/inUnit``.
+    /// Executes a queued server command, which is one that the keyspace does not implement. No
+    /// partition is locked then, unless its rule is ``TransactionRule/inUnit``.
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter)
 
     /// Called when a transaction postpones a command to its second pass, in which
@@ -369,7 +371,7 @@ package protocol CommandThread {
     /// The protocol that the command switches to, as a valid `HELLO 3` does; otherwise nil.
     func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion?
 
-    /// Executes a transaction for which ``Transaction/changesSlots`` holds.
+    /// Executes a transaction of commands that change slot ownership, such as `CLUSTER ADDSLOTS`.
     func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter)
 }
 

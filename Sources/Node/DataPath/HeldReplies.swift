@@ -1,8 +1,8 @@
 import ClusterEngine
 package import EmberCluster
 
-/// Replies that wait until the effects they depend on are safe (see "Replicas and failover" in
-/// ShardReplication/DESIGN.md).
+/// Replies that wait until the writes they depend on are replicated and persisted as configured
+/// (see "Replicas and failover" in ShardReplication/DESIGN.md).
 ///
 /// One value holds the replies of all connections of an I/O thread, in the order in which they were
 /// composed. Effects have ascending offsets, so the first reply is always the first that may leave.
@@ -26,12 +26,12 @@ package struct HeldReplies<Reply> {
         let condition: ReplyCondition
     }
 
-    /// How long replies wait for a lost lease, even if commands do not. Lower: clients lose their
-    /// connection after a short cut. Higher: clients of a primary that is cut off wait longer.
+    /// How long held replies wait for a lost lease to return. Lower: clients lose their connection
+    /// after a short network outage. Higher: clients of a primary that is cut off wait longer.
     package static var leaselessLimit: Duration { .seconds(2) }
 
-    /// Entries before `first` are gone. Not a `Deque`: other modules would get it unspecialized,
-    /// and that costs each turn of an I/O thread 300 instructions.
+    /// A queue whose entries before `first` are removed. It is not a `Deque`, which other modules
+    /// would get unspecialized, at 300 instructions for each event loop iteration.
     private var entries: [Entry?] = []
     private var first = 0
     /// The last time at which the lease was known to be valid, or the first reply was held.
@@ -46,7 +46,7 @@ package struct HeldReplies<Reply> {
         isEmpty ? nil : entries[first].map { ($0.reply, $0.condition) }
     }
 
-    /// The first reply, if no other one waits.
+    /// The waiting reply if there is exactly one; otherwise nil.
     package var only: (reply: Reply, condition: ReplyCondition)? {
         entries.count == first + 1 ? oldest : nil
     }

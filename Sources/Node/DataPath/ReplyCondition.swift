@@ -11,16 +11,16 @@ package struct ReplyCondition: Sendable {
         case awaitLease
     }
 
-    /// The offset of the last effect that the reply depends on.
+    /// The offset in the replication stream of the last write that the reply depends on.
     package let offset: UInt64
     /// Whether it acknowledges a write.
     let isOfWrite: Bool
-    /// When this node became primary, as of the execution.
+    /// The revision at which this node had become the primary when it executed the command.
     let primarySince: Revision
 
     /// Decides whether the reply may leave now. `gate` must be refreshed after `marks` were read.
     package func verdict(_ marks: ReleaseMarks, _ gate: ServingGate) -> Verdict {
-        // Another node may have been primary in between, without this effect.
+        // Another node may have been the primary in between, so the write may be lost.
         guard primarySince == gate.routing.primarySince else { return .close }
         var holdsLease = gate.holdsLease
         if Mutant.replyWithoutLease.isPlanted { holdsLease = true }
@@ -34,15 +34,15 @@ package struct ReplyCondition: Sendable {
     }
 }
 
-/// The offsets that decide about held replies, as ``EffectProgress`` had them at one moment.
+/// A snapshot of the replication offsets that decide whether a held reply may be sent.
 package struct ReleaseMarks: Sendable {
-    /// Effects up to here are safe.
+    /// Writes up to this offset are replicated and persisted as configured.
     package var safe: UInt64
-    /// Replies to writes with effects after this offset never leave, because no in-sync replica had
-    /// those effects when the last such replica was lost.
+    /// Writes after this offset are never acknowledged, because no in-sync replica had them when
+    /// the last such replica was lost.
     package var abandonedAfter: UInt64
-    /// Replies that depend on effects up to here need no lease. This node hands its shard over when
-    /// they have left, and its successor has these effects.
+    /// In a handover, replies that depend on writes up to this offset may be sent without a lease,
+    /// because the next primary has those writes.
     package var handedOver: UInt64
     /// While the disk is stalled, the offset up to which the replicas have the effects; otherwise
     /// nil. Replies to reads then wait only for this offset, and those to unsafe writes never

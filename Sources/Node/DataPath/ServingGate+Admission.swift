@@ -8,7 +8,7 @@ package import Keyspace
 package import RESPCodec
 
 extension ServingGate {
-    /// What a request asks of this node.
+    /// The properties of a client's request that decide whether this node may execute it.
     package struct Request {
         var routing: KeyRouting
         var isWrite: Bool
@@ -32,7 +32,8 @@ extension ServingGate {
         /// Whether its keys are sharded channels. Messages change no data, so they need no lease.
         /// Redis too serves them in a cluster that is down.
         package var isOfChannels = false
-        /// Set if the request writes now, and so needs room on the links and on the disk.
+        /// The size of the write, to check disk space and replication lag; nil if it writes nothing
+        /// now.
         package var write: WriteSize?
 
         package init(_ routing: KeyRouting, isWrite: Bool = false, readsCopies: Bool = false) {
@@ -41,7 +42,7 @@ extension ServingGate {
             self.readsCopies = readsCopies
         }
 
-        /// A command that is executed now.
+        /// Describes a single command that is about to be executed.
         ///
         /// - Parameter selected: The client's database; nil in the keyspace `slots`.
         package init(
@@ -57,11 +58,11 @@ extension ServingGate {
         }
     }
 
-    /// What becomes of a request.
+    /// The decision on a request: execute it, make it wait, or refuse it.
     package enum Verdict {
         /// This node is the primary, and holds the lease.
         case serve
-        /// The slot is open, so the keys of the request decide.
+        /// The slot is moving key by key, so the answer depends on where the request's keys are.
         ///
         /// - isDiskFull: The request is refused if it turns out to be for this node.
         case openSlot(OpenRoute, isDiskFull: Bool)
@@ -73,8 +74,8 @@ extension ServingGate {
         case wait(RequestWait)
         case refuse(Refusal)
 
-        /// Whether the reply must wait for the lease and for the effects written so far. In an open
-        /// slot that holds for `ASK` too, because a failover may bring the key back.
+        /// Whether the reply needs a valid lease, and must wait until the writes so far are safe.
+        /// That includes an `ASK` redirect, because a failover could undo the key's move.
         package var dependsOnKeys: Bool {
             switch self {
             case .serve: true
@@ -83,9 +84,10 @@ extension ServingGate {
             }
         }
 
-        /// Whether the refusal for a closed slot overrides this verdict. A redirect is not
-        /// overridden, because the owner may know that the slot has reopened. An unassigned slot
-        /// is, because a closed slot without an owner is about to get one.
+        /// Whether to refuse the request instead if an operation has closed its slot to clients. A
+        /// redirect is kept, because the owner may know that the slot has reopened. The error for
+        /// an unassigned slot is replaced, because a closed slot without an owner is about to get
+        /// one.
         fileprivate var yieldsToClosure: Bool {
             switch self {
             case .serve, .openSlot, .readCopy, .serveWithoutLease, .refuse(.unassigned): true
@@ -150,7 +152,8 @@ extension ServingGate {
         return mustWait && !isOfOtherShard(slot) ? .wait(.service) : .refuse(refusal(of: slot))
     }
 
-    /// Whether the answer is a redirect, whatever becomes of this node's lease.
+    /// Whether the slot belongs to another shard, so that a redirect is right with or without a
+    /// lease.
     private func isOfOtherShard(_ slot: HashSlot) -> Bool {
         guard case .moved = routing.route(slot) else { return false }
         return !routing.isReplicatedHere(slot) && !routing.isClaimed(slot)
@@ -193,7 +196,7 @@ extension ServingGate {
         }
     }
 
-    /// The refusal after ``Verdict/readCopy``, if the store has no whole copy.
+    /// The error for a read on a replica whose copy of the data is incomplete.
     func refusal(ofCopyAt routing: KeyRouting) -> Refusal {
         hasDatabases ? .loading : routing.slot.map(refusal(of:)) ?? outage
     }
@@ -223,7 +226,7 @@ package enum Refusal: Hashable, Sendable {
     case down
     case loading
     case readOnly
-    /// In the keyspace `databases`: a spare, or a primary without a lease.
+    /// This node is a spare, or a primary without a lease, in a cluster with numbered databases.
     case notPrimary
     case diskFull
     /// An operation has closed the slot to clients.
@@ -231,7 +234,7 @@ package enum Refusal: Hashable, Sendable {
 }
 
 extension ReplyWriter {
-    /// Writes the error of Redis.
+    /// Writes the Redis error reply for this refusal.
     package mutating func refuse(_ refusal: Refusal) {
         switch refusal {
         case .crossSlot: error("CROSSSLOT Keys in request don't hash to the same slot")

@@ -5,7 +5,8 @@
 import ClusterEngine
 package import EmberCluster
 
-/// The sender of a request, which decides whether the request passes closed slots.
+/// The sender of a request. It decides whether the request may use slots that an operation, such as
+/// a restore, has closed to clients.
 package enum RequestAuthor: Hashable, Sendable {
     case client
     /// An operation on the data thread. It may access the slots that it has closed itself.

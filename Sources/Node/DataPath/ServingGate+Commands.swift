@@ -5,8 +5,8 @@ package import Keyspace
 package import RESPCodec
 
 extension ServingGate {
-    /// Executes the command as the verdict allows, or writes why it is refused. The caller holds
-    /// the reply if the verdict ``Verdict/dependsOnKeys``.
+    /// Executes the command as the verdict allows, or writes why it is refused. If
+    /// ``Verdict/dependsOnKeys`` is true, the caller must hold the reply until it is safe to send.
     ///
     /// - Returns: The reason to wait if no reply was written and the command must be retried.
     package func execute(

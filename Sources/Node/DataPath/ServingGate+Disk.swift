@@ -4,7 +4,7 @@ import EmberCluster
 package import Keyspace
 import RESPCodec
 
-/// What a write asks of the disk.
+/// How many bytes a write adds to the disk, and what kind of write it is.
 package struct WriteSize {
     var byteCount: Int
     var use: DiskUse
@@ -14,7 +14,8 @@ package struct WriteSize {
         self.use = use
     }
 
-    /// A compressed value counts with its full size, which it has in the next base.
+    /// Measures a command. A compressed value counts with its uncompressed size, because the next
+    /// rewrite of the append-only log stores it that way.
     init(_ id: CommandID, _ frame: CommandFrame) {
         self.init(byteCount: frame.byteCount + frame.uncompressedByteCount, id.diskUse)
     }
@@ -30,7 +31,8 @@ enum WriteRoom: Hashable, Sendable {
 }
 
 extension ServingGate {
-    /// The bytes of effects that one unit of deletions may have on a full disk: some thousand keys.
+    /// On a full disk, how many bytes the deletions of one command or transaction may add to the
+    /// append-only log. That is enough for some thousand keys.
     private static let deletionByteLimit = 256 << 10
 
     func room(for write: WriteSize) -> WriteRoom {
@@ -39,8 +41,8 @@ extension ServingGate {
         return disk.isRewriting ? .afterRewrite : .exhausted
     }
 
-    /// The ``KeyspaceCall/diskByteLimit`` for an admitted command. It is 0 without a lease, because
-    /// some reads, such as `PFCOUNT`, would otherwise store something.
+    /// Returns how many bytes an admitted command may add to the disk. It is 0 without a lease,
+    /// because some reads, such as `PFCOUNT`, would otherwise store something.
     package func diskByteLimit(for id: CommandID) -> Int {
         mayServe ? byteLimit(for: id.diskUse) : 0
     }

@@ -9,8 +9,8 @@ extension ServingGate {
     /// The time for which a thread evicts before its clients have a turn.
     private static let evictionTimeLimit = Duration.milliseconds(1)
 
-    /// Returns the slots in which this node may evict now; nil if it may not. Slots that are
-    /// paused, held, open or arriving are left out.
+    /// Returns the slots in which this node may evict keys now; nil if it may not evict at all.
+    /// Slots that are being moved from or to this node are left out.
     ///
     /// - Parameter now: In Unix milliseconds.
     package func evictionScope(now: Int64) -> EvictionScope? {
@@ -25,7 +25,7 @@ extension ServingGate {
         }
     }
 
-    /// Executes an admitted command that needs more memory than its partition's share.
+    /// Executes an admitted command that needs more memory than its partition's share of the limit.
     ///
     /// - Returns: False if nothing is written. The command must be tried again in a moment.
     package func executeBeyondShare(
@@ -36,8 +36,8 @@ extension ServingGate {
         return keyspace.executeBeyondShare(call, in: scope, into: &reply) != .afterEviction
     }
 
-    /// Makes room for a unit before it begins, because nothing is evicted within one. The caller
-    /// writes the error for ``Admission/refused``.
+    /// Evicts keys to make room for a script or transaction, because nothing is evicted while one
+    /// runs. The caller writes the error for ``Admission/refused``.
     ///
     /// - Parameters:
     ///   - slot: Nil if it is not known.
@@ -63,7 +63,7 @@ extension ServingGate {
     package func evictExcess(
         of keyspace: EmbeddedKeyspace<some PartitionAccess>, now: Int64, clock: () -> Instant
     ) -> Bool {
-        // Removals wait for the links, as writes do.
+        // Evictions are replicated, so they wait for lagging replicas as writes do.
         guard !isThrottled, let scope = evictionScope(now: now) else { return false }
         let end = refreshedAt.advanced(by: Self.evictionTimeLimit)
         while keyspace.evictExcess(in: scope) {
@@ -75,7 +75,8 @@ extension ServingGate {
 }
 
 extension CommandThread {
-    /// See ``ServingGate/admitGrowth(of:in:mayNeedMore:_:now:)``.
+    /// Evicts keys to make room for a script or transaction of this thread; see
+    /// ``ServingGate/admitGrowth(of:in:mayNeedMore:_:now:)``.
     package func admitGrowth(of byteCount: Int, in slot: HashSlot?, mayNeedMore: Bool) -> Admission
     {
         gate.admitGrowth(

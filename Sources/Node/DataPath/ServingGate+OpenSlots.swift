@@ -6,7 +6,7 @@ package import EmberCluster
 import Keyspace
 package import RESPCodec
 
-/// What has become of a request whose keys, or whose need of memory, were checked.
+/// The result of checking a request's keys, or the memory that it needs.
 package enum Admission: Hashable, Sendable {
     case admitted
     /// The request is refused, and the error is written to the reply.
@@ -18,8 +18,8 @@ package enum Admission: Hashable, Sendable {
 }
 
 extension ServingGate {
-    /// The second step after ``Verdict/openSlot(_:isDiskFull:)``: whether the keys of the request
-    /// are on this side. The answer holds until the unit ends.
+    /// Checks whether the request's keys are on this node, in a slot that moves key by key. The
+    /// answer holds while `unit` keeps the slot locked.
     func admitKeys(
         of request: OpenSlotRequest, by route: OpenRoute, isDiskFull: Bool = false,
         in unit: borrowing KeyspaceUnit, now: Int64, into reply: inout ReplyWriter
@@ -49,15 +49,15 @@ extension ServingGate {
         return .refused
     }
 
-    /// Writes `ASK` for an open slot.
+    /// Writes an `ASK` redirect to the shard that the slot's keys are moving to.
     package func redirectToTarget(of slot: HashSlot, into reply: inout ReplyWriter) {
         guard let target = routing.openRoute(slot)?.target else { return reply.refuse(.down) }
         reply.error(text: "ASK \(slot) \(target.text(forTLS: isClientTLS))")
     }
 }
 
-/// A client's `ASKING`. It is not valid for a slot that opens later, because the key for which the
-/// client was redirected may be back at the source by then.
+/// Records that a client has sent `ASKING`. It does not apply to a move that begins later, because
+/// the key for which the client was redirected may be back at the source by then.
 package struct Asking: Sendable {
     fileprivate let lastOpening: Revision
 

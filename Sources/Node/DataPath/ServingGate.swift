@@ -13,7 +13,8 @@ package struct ServingGate {
 
     /// The routing as of the last refresh. All other properties are from that refresh too.
     package private(set) var routing: RoutingSnapshot
-    /// No routing has generation 0, so the first refresh loads the topology.
+    /// The version of the cached routing. Versions begin at 1, so the first refresh loads the
+    /// routing.
     private var generation: UInt64 = 0
     /// This thread's id in ``TopologyReaders``; nil if it does not report there.
     private var reader: TopologyReaders.ID?
@@ -25,7 +26,7 @@ package struct ServingGate {
     /// Whether this node will soon have a lease, or know who has it. Commands wait for that and are
     /// not refused.
     package private(set) var mustWait = false
-    /// The role that clients see in the keyspace `databases`; nil in the keyspace `slots`.
+    /// The role that clients see in a cluster with numbered databases; nil with hash slots.
     package private(set) var standalone: StandaloneRole?
     /// Whether the keyspace is `databases`. With a getter in place of this stored property, each
     /// command would copy the gate.
@@ -34,18 +35,19 @@ package struct ServingGate {
     private(set) var isHeldBack = false
     /// The writes that the disk has room for.
     package private(set) var disk = DiskAdmission.unlimited
-    /// ``DiskAdmission/requestByteLimit``, which each write is compared with.
+    /// The size of the largest write request that the disk has room for.
     package private(set) var writeByteLimit = Int.max
     /// Whether the keys are being read from the disk.
     private(set) var isLoading = false
-    /// Whether operators want reads of this primary without a lease.
+    /// Whether `cluster-allow-reads-when-down` is set, so that a primary serves reads without a
+    /// lease.
     private(set) var readsWhenDown = false
     /// Whether this node may serve reads of the slots it owns.
     package private(set) var mayRead = false
     /// Whether this node may serve the slots it owns.
     package private(set) var mayServe = false
-    /// Whether writes wait, because links have too much to send or the disk needs a rewrite first.
-    /// They are not refused.
+    /// Whether writes must wait, because replication lags or the append-only log needs a rewrite
+    /// first. They are not refused.
     package private(set) var isThrottled = false
     /// Whether commands for owned slots run at once: the node may serve, and is not throttled.
     package private(set) var isClear = false
@@ -72,7 +74,8 @@ package struct ServingGate {
         generation = 0
     }
 
-    /// Reports that the thread has refreshed the gate since it read the number of this round.
+    /// Answers request number `round` for all I/O threads to refresh their lease and routing. The
+    /// thread must have read that number before its last refresh.
     package func acknowledgeRound(to serving: ServingState, in round: Int) {
         if let reader { serving.readers.acknowledge(by: reader, in: round) }
     }
@@ -145,7 +148,7 @@ package struct ServingGate {
         return ReplyLease(until: term.leaseDeadline, primarySince: routing.primarySince)
     }
 
-    /// Whether commands for some slots wait, because the slots change owner or `MIGRATE` sends a
+    /// Whether commands for some slots wait, because of a cutover or because `MIGRATE` is sending a
     /// key.
     package var hasPausedSlots: Bool {
         mayRead && (routing.hasPausedSlots || !routing.claimed.isEmpty)

@@ -13,7 +13,8 @@ package enum StandaloneRole: Hashable, Sendable {
     case primary
     /// The primary during a handover, or while it expects a lease. Commands wait.
     case pausedPrimary
-    /// The primary by the log as this node has it, but without a lease. There may be a successor.
+    /// The primary according to this node's Raft log, but without a lease. It may have been
+    /// replaced.
     case fencedPrimary
     /// A replica, which serves reads.
     case replica
@@ -33,8 +34,8 @@ package enum StandaloneRole: Hashable, Sendable {
     /// Whether the node tells clients that it is the primary. Two nodes never serve as such.
     package var isPrimary: Bool { self == .primary || self == .pausedPrimary }
 
-    /// Whether all clients are closed when this role ends, and `next` begins. A handover that is
-    /// given up closes nobody.
+    /// Whether to close all client connections when this role changes to `next`. A cancelled
+    /// handover closes none.
     package func closesClients(before next: StandaloneRole?) -> Bool {
         switch next {
         case nil: true
@@ -52,7 +53,8 @@ package enum StandaloneRole: Hashable, Sendable {
 /// moment longer, so clients reconnect to it. Many clients never check the role, and would get
 /// `READONLY` until their application restarts.
 package struct RoleHistory: Sendable {
-    /// How long a new replica may be taken for the primary, unless leases are longer.
+    /// How long clients may still mistake a former primary for the primary. Long leases extend
+    /// this.
     private static let confusionTimeMin = Duration.seconds(10)
 
     package private(set) var current: StandaloneRole?
@@ -80,7 +82,8 @@ package struct RoleHistory: Sendable {
         case .primary, .pausedPrimary: return false
         case .fencedPrimary, .spare: return true
         case .replica where wasPrimary: return true
-        // A node that is removed from its cluster has the keyspace `slots` again.
+        // The role is nil once a node is removed from its cluster, because it then has no
+        // databases.
         case .replica, nil:
             guard let changedAt else { return false }
             return connectedAt < changedAt.advanced(by: max(Self.confusionTimeMin, lease * 3))

@@ -28,7 +28,7 @@ package struct TrackingTable: Sendable {
     private static let entryByteCount = 160
 
     private struct Client {
-        /// `NOLOOP`
+        /// Whether the client has set `NOLOOP`, and so gets no invalidations for its own writes.
         var skipsOwnChanges = false
         var prefixes: [[UInt8]] = []
     }
@@ -36,7 +36,8 @@ package struct TrackingTable: Sendable {
     private struct Entry {
         let id: TrackedKey
         let key: [UInt8]
-        /// The clients that have read the key, sorted. Those that have left stay until it changes.
+        /// The clients that have read the key, sorted. Disconnected ones stay listed until the key
+        /// changes.
         var readers: [UInt64]
 
         var byteCount: Int { TrackingTable.entryByteCount + key.count + 8 * readers.count }
@@ -64,7 +65,7 @@ package struct TrackingTable: Sendable {
 
     // MARK: Clients
 
-    /// Begins to track for a client, or changes how.
+    /// Turns `CLIENT TRACKING` on for a client, or changes its options.
     ///
     /// - Parameter prefixes: New ones for `BCAST`. None may overlap with another of this client.
     /// - Returns: False, and nothing is changed, if the table has no room for the prefixes.
@@ -86,7 +87,8 @@ package struct TrackingTable: Sendable {
 
     // MARK: Events
 
-    /// Follows the events, and then brings the table within its limits.
+    /// Records these reads and writes, evicts entries beyond the limits, and returns the
+    /// invalidations.
     package mutating func apply(_ events: KeyEvents) -> [Invalidation] {
         guard !clients.isEmpty else { return [] }
         var lostSlots: Set<HashSlot> = []

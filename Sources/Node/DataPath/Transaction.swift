@@ -18,7 +18,7 @@ package struct Transaction {
     private var commands: [Command] = []
     private var ranges: [ArgumentRange] = []
     private var bytes: [UInt8] = []
-    /// Set after an error. Nothing is kept any more, and `EXEC` refuses.
+    /// Whether a command failed to queue. No more commands are stored, and `EXEC` returns an error.
     package private(set) var isAborted = false
     /// Whether `EXEC` was undone once to let another thread run. That is allowed only once, so that
     /// the transaction finishes.
@@ -34,7 +34,7 @@ package struct Transaction {
     private var spansDatabase = false
     /// Whether a command may change keys.
     package private(set) var hasWrites = false
-    /// The most demanding kind of disk use among the writes.
+    /// The greatest need for disk space among the queued writes; deletions need the least.
     private var diskUse = DiskUse.deletes
     private var flushes = false
     /// Whether a command may write keys of slots that it does not name.
@@ -47,7 +47,8 @@ package struct Transaction {
     var needsSavepoint: Bool {
         mayExceedBudget && count > 1 || hasWrites && (isHuge || maySelect && count > 1)
     }
-    /// Whether its fast commands alone can take seconds, so that the time limit holds for them too.
+    /// Whether the transaction is so large that even its fast commands can take seconds. The time
+    /// limit then applies to them too.
     var isHuge: Bool { ranges.count > 1 << 21 || searchCount > 1 << 16 || trimCount > 16 }
     /// The number of arguments of commands on non-string values. Each may cause a linear search of
     /// a packed value.
@@ -81,7 +82,7 @@ package struct Transaction {
     /// Whether all commands change the topology. A transaction has only such commands, or none.
     package var changesSlots: Bool { commands.first?.changesSlots ?? false }
 
-    /// Memory of the copies.
+    /// The memory that the queued commands take, in bytes.
     package var byteCount: Int {
         bytes.count + ranges.count * MemoryLayout<ArgumentRange>.stride
             + commands.count * MemoryLayout<Command>.stride
@@ -90,7 +91,7 @@ package struct Transaction {
     /// Memory that the commands take when their values are uncompressed.
     var expandedByteCount: Int { byteCount + uncompressedByteCount }
 
-    /// What `EXEC` asks of the node.
+    /// Describes the transaction for the check of whether this node may execute it.
     package func request(readsCopies: Bool) -> ServingGate.Request {
         var request = ServingGate.Request(routing, isWrite: hasWrites, readsCopies: readsCopies)
         request.touchesAllKeys = touchesAllKeys
@@ -109,7 +110,7 @@ package struct Transaction {
     /// The slots that the commands touch.
     var scope: UnitScope {
         if spansSlots || scriptsSpanSlots || maySelect { return .allSlots }
-        // Without keys it does not matter which slot is held.
+        // A transaction without keys can lock any slot, so use slot 0.
         return .slot(routing.slot ?? HashSlot(0)!)
     }
 
@@ -182,7 +183,8 @@ package struct Transaction {
         hasWrites = true
     }
 
-    /// Frees the commands. As in Redis, their slots still count at `EXEC`.
+    /// Marks the transaction as failed, and frees its commands. As in Redis, `EXEC` still routes by
+    /// their slots, so it may answer with a redirect.
     package mutating func abort() {
         isAborted = true
         commands = []

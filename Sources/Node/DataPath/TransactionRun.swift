@@ -18,7 +18,8 @@ struct TransactionRun {
     private let byteLimit: Int
     /// Where the replies of the server's commands belong, as positions in the writer.
     private var gaps: [Int] = []
-    /// For each gap, the end of the messages that scripts have published before it.
+    /// For each deferred server command, the end index of the Pub/Sub messages that scripts queued
+    /// before it.
     private var messageEnds: [Int] = []
     /// Undoes the writes if one of them is refused; nil if no write can be refused.
     private var savepoint: Savepoint?
@@ -93,7 +94,7 @@ struct TransactionRun {
         return true
     }
 
-    /// Leaves a gap for a command of the server.
+    /// Defers a server command until the locks are released, and notes where its reply belongs.
     private mutating func skip(
         _ id: CommandID, _ frame: CommandFrame, _ thread: some CommandThread,
         into reply: inout ReplyWriter
@@ -177,7 +178,8 @@ struct TransactionRun {
         reply.truncate(to: start)
     }
 
-    /// Fills the gaps that the first pass has left, and sends the messages of scripts in between.
+    /// The second pass: executes the deferred server commands, and publishes the Pub/Sub messages
+    /// of scripts in their order between them.
     func executeOthers(
         _ thread: some CommandThread, isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) {
@@ -239,7 +241,8 @@ struct TransactionRun {
     private static func checkSize(of id: CommandID, since mark: Int, _ reply: inout ReplyWriter) {
         guard reply.hasOverflowed else { return }
         reply.replaceOverflow(since: mark, isOfWrite: id.isWrite)
-        // Leave no room, or each further command could fill the buffer up to the limit again.
+        // Set the limit to 0, or each further command could fill the reply buffer up to the limit
+        // again.
         reply.byteLimit = 0
     }
 }

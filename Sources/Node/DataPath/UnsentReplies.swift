@@ -21,7 +21,7 @@ package struct UnsentReplies {
     package var lease: ReplyLease?
     /// Whether one of the replies acknowledges a write.
     package var acknowledgesWrite: Bool
-    /// The end of the stream when the last reply was composed.
+    /// The end offset of the replication stream when the last reply was composed.
     package var offset: UInt64
 
     package init(lease: ReplyLease? = nil, acknowledgesWrite: Bool = false, offset: UInt64 = 0) {
@@ -61,7 +61,7 @@ package struct UnsentReplies {
 package struct ReplyLease: Hashable, Sendable {
     /// The end of the lease, on the lease clock.
     package let until: Instant
-    /// ``RoutingSnapshot/primarySince`` at that time.
+    /// The revision at which this node had become the primary.
     package let primarySince: Revision
 
     /// Replies may be sent if what was written under this lease is still part of the shard's data.
@@ -75,7 +75,7 @@ package struct ReplyLease: Hashable, Sendable {
     ) -> UnsentReplies.Verdict {
         if now < until { return .send }
         let gate = refreshedGate()
-        // Another node may have been the primary in between, without these effects.
+        // Another node may have been the primary in between, so these writes may be lost.
         guard gate.routing.primarySince == primarySince else { return .close }
         if gate.holdsLease { return .send }
         return gate.mustWait ? .awaitLease : .close

@@ -22,7 +22,7 @@ struct Watches {
     }
 
     private(set) var keys: [WatchedKey] = []
-    /// The tenure of each key's slot at the time of its `WATCH`.
+    /// Who served each key's slot at the time of its `WATCH`.
     private var tenures: [Tenure] = []
     /// Memory of the watches. The session counts it.
     var byteCount = 0

@@ -1,9 +1,9 @@
 import EmberCluster
 import Keyspace
 
-/// The database that a transaction or a script writes to. There is one at most, because the head of
-/// a unit names it (see "Databases" in Keyspace/DESIGN.md). Reads and `FLUSHALL` may concern the
-/// others.
+/// The database that a transaction or a script writes to. It may write to only one, because its
+/// record in the replication stream names a single database (see "Databases" in
+/// Keyspace/DESIGN.md). Reads and `FLUSHALL` may concern the others.
 struct WrittenDatabase {
     private var database: Database?
 

@@ -29,7 +29,7 @@ struct KeyOffer: Hashable, Sendable {
     let sourceSince: Revision
     let target: ShardID
     let targetSince: Revision
-    /// Later links of one primary have higher numbers.
+    /// Orders the links that one primary opens: a later link has a higher number.
     let number: UInt64
 
     func isNewer(than other: KeyOffer) -> Bool {
@@ -39,14 +39,14 @@ struct KeyOffer: Hashable, Sendable {
 
 enum KeyRequest: Hashable, Sendable {
     case store([DumpedKey], replaces: Bool)
-    /// The source has these keys, so copies at the target are void.
+    /// Tells the target to delete its copies of these keys, because the source still has them.
     case discard([[UInt8]])
     /// The target stops serving the slot, and sends back these keys and a batch of others.
     case fetch([[UInt8]])
     /// The source has no key left.
     case drained
-    /// No key is on both sides now, so the target can unpin its keys. A `store` request implies the
-    /// same for all earlier keys.
+    /// No key is on both shards now, so the target can unpin its keys, which lets clients write
+    /// them. A `store` request implies the same for all earlier keys.
     case release
 }
 
@@ -63,12 +63,14 @@ enum KeyMessage: Hashable, Sendable {
     case offer(KeyOffer)
     case heartbeat
     case refusal(String)
-    /// - markTime: See ``MarkWriter/markArrival(at:)``.
+    /// - markTime: The time of the archive timestamp that the sender wrote after the keys; see
+    ///   ``MarkWriter/markArrival(at:)``.
     case request(KeyRequest, HashSlot, opening: Revision, markTime: Int64? = nil)
     case reply(KeyReply, HashSlot, opening: Revision, markTime: Int64? = nil)
 }
 
-/// One end of a link: its bytes in both directions.
+/// One end of a connection on which `MIGRATE` moves keys between shards. It buffers input and
+/// output.
 struct KeyLink: Sendable {
     /// Enough for a key and a value of 512 MiB each, after a batch of small keys.
     private static let bodyByteLimit = 1_100 << 20
@@ -108,7 +110,8 @@ struct KeyLink: Sendable {
         }
     }
 
-    /// - Returns: The messages that are whole now. Those of unknown kinds are skipped.
+    /// Parses received bytes, and returns the messages that are now complete. Those of unknown
+    /// kinds are skipped.
     mutating func receive(
         _ bytes: some Collection<UInt8>, at now: Instant
     ) throws(LinkEnd) -> [KeyMessage] {
@@ -134,7 +137,7 @@ struct KeyLink: Sendable {
 }
 
 extension [UInt8] {
-    /// - Returns: The kind of the message.
+    /// Appends the encoded body of the message, and returns the code of its kind.
     fileprivate mutating func add(_ message: KeyMessage) -> UInt8 {
         switch message {
         case .offer(let offer):
@@ -263,7 +266,8 @@ extension BodyReader {
             let answered = Int(try next(UInt32.self))
             let isEmpty = try next(UInt8.self) != 0
             let keys = try dumps(in: slot)
-            // The source would close the slot without these keys.
+            // Reject this contradiction. Otherwise the source could end the move without these
+            // keys.
             guard keys.isEmpty || !isEmpty else {
                 throw .malformed(
                     "the migration target reported a slot as empty, but also sent keys for it")

@@ -9,12 +9,12 @@
 package import Keyspace
 package import ShardReplication
 
-/// Names a caller who waits for the mover.
+/// Identifies a request to a ``KeyMover``, so that the answer reaches the right caller.
 package typealias KeyTicket = UInt64
 
 /// What a ``KeyMover`` asks its owner to do, in order.
 package enum KeyMoverAction: Sendable {
-    /// Open a connection. ``KeyMover/write(_:into:limit:)`` has its first bytes.
+    /// Open a connection to the node, and send what ``KeyMover/write(_:into:limit:)`` produces.
     case connect(LinkID, to: NodeID)
     /// Send these last bytes if the connection takes them at once, and close it.
     case close(LinkID, farewell: [UInt8])
@@ -32,7 +32,7 @@ private struct Outbound: Identifiable {
     let peer: OpenSlotAssignment.Peer
     var link: KeyLink
     var isAccepted = false
-    /// When a slot was last open with the peer.
+    /// When keys of a slot were last being moved to this target.
     var usedAt: Instant
 }
 
@@ -41,11 +41,12 @@ private struct Query {
     let slot: HashSlot
     let opening: Revision
     let deadline: Instant
-    /// Whether the slot's sender has the query. False until this node has learned of the opening.
+    /// Whether the slot's sender has the query. False until this node knows that the slot is open.
     var isPassedOn = false
 }
 
-/// Both ends of all open slots of one primary. Owner: the data thread.
+/// Moves keys one by one from and to this primary, for the slots that `CLUSTER SETSLOT` has opened.
+/// Owner: the data thread.
 package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private typealias Sender = KeySender<Partitions, Log>
 
@@ -71,8 +72,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private var offers: [ShardID: KeyOffer] = [:]
     private var nextConnect: [ShardID: Instant] = [:]
     private var queries: [Query] = []
-    /// Messages wait here during the pause for a restore point. Otherwise a key could arrive after
-    /// the point of one shard and leave before the point of the other, and a restore would lose it.
+    /// Messages wait here while writes are paused for a restore point. Otherwise a key could arrive
+    /// after the point on one shard and leave before it on the other, and a restore would lose it.
     private var inbox: [(link: LinkID, message: KeyMessage)] = []
     private var lastLink: LinkID = 0
     private var lastHeartbeat = Instant.zero
@@ -128,7 +129,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         advance(at: now)
     }
 
-    /// - Parameter isInherited: Whether slots that are new here may have been open before.
+    /// - Parameter isInherited: Whether a former primary may already have moved keys of new slots.
     private func assign(_ all: [OpenSlotAssignment], isInherited: Bool) {
         let all = OrderedTable(all)
         var kept: [HashSlot: Sender] = [:]
@@ -365,7 +366,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         senders.first { $0.assignment.id == slot && $0.assignment.entry.opening == opening }
     }
 
-    /// Takes the steps that are due. Call this when the ``MarkWriter`` has made the mover wait.
+    /// Does the work that is due. Call this to retry after ``MarkWriter`` has postponed a
+    /// timestamp.
     package func advance(at now: Instant) {
         takeInbox(at: now)
         for index in queries.indices where !queries[index].isPassedOn {

@@ -16,11 +16,11 @@ struct KeyReceiver: Identifiable, Sendable {
     var link: KeyLink
     /// Nil until the source has said who it is.
     var offer: KeyOffer?
-    /// Requests that wait until this node has heard of their opening.
+    /// Requests that wait until this node learns from the Raft log that their slot is open.
     private var pending = OrderedTable<Pending>()
-    /// Replies that leave when the stream is secured up to their offset.
+    /// Replies that are sent once the disk and the in-sync replicas have the stream up to `offset`.
     private var held: [(offset: UInt64, message: KeyMessage)] = []
-    /// Replies about stored keys, which wait until a mark of time follows the keys in the stream.
+    /// Replies about stored keys. They wait until an archive timestamp is written after those keys.
     private var unmarked: [(reply: KeyReply, slot: HashSlot, opening: Revision)] = []
 
     init(id: LinkID, at now: Instant) {
@@ -84,7 +84,8 @@ struct KeyReceiver: Identifiable, Sendable {
         }
     }
 
-    /// Writes a mark after the stored keys, and holds their replies until keys and mark are secure.
+    /// Writes an archive timestamp after the stored keys. Their replies are then held until the
+    /// disk and the in-sync replicas have both.
     private mutating func markArrivals<Partitions, Log>(
         in store: ReplicatedStore<Partitions, Log>, by marks: MarkWriter<Partitions, Log>,
         at now: Instant
@@ -142,8 +143,9 @@ struct KeyReceiver: Identifiable, Sendable {
 }
 
 extension KeyReply {
-    /// Whether the target has stored none of the keys. Such a reply is sent at once, because the
-    /// disk or the replicas may be the cause, and the source keeps the keys pinned until the reply.
+    /// Whether the target has stored none of the keys. Such a reply does not wait for the disk or
+    /// the replicas, because they may be the cause, and the source blocks writes to the keys until
+    /// then.
     fileprivate var isRefusal: Bool {
         guard case .stored(let errors) = self else { return false }
         return !errors.contains("")
@@ -162,8 +164,8 @@ extension OpenSlotRules {
         isStalled = false
     }
 
-    /// Marks the slot as stalled if keys stay pinned for `timeout`, so that the target's clients do
-    /// not wait forever for a source that is gone.
+    /// Marks the slot as stalled if arrived keys stay pinned (read-only) for `timeout`, so that the
+    /// target's clients do not wait forever for a source that is gone.
     mutating func checkPins(timeout: Duration, at now: Instant) {
         guard pinsAll || !pinned.isEmpty else { return }
         let since = pinnedSince ?? now

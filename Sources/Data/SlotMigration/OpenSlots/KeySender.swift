@@ -16,16 +16,16 @@ import ShardReplication
 final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private enum Step {
         case idle
-        /// Waits until the stream is secure up to this offset, which covers ``duplicates``.
+        /// Waits until disk and replicas have the ``duplicates``, written up to this offset.
         case securingDuplicates(UInt64)
         /// The target removes its copies of the last `count` keys of ``duplicates``.
         case discarding(count: Int)
         case storing(Batch)
-        /// - Parameter isLast: Whether the slot was empty after the removal.
+        /// Waits until disk and replicas have the removal. `isLast`: it has emptied the slot.
         case securingRemoval(Batch, UInt64, isLast: Bool)
         case securingDrain(UInt64)
         case fetching(wanted: [[UInt8]])
-        /// The log is asked to close the slot.
+        /// The Raft log is asked to end the slot's move.
         case closing
     }
 
@@ -50,7 +50,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private(set) var assignment: OpenSlotAssignment
     private let store: ReplicatedStore<Partitions, Log>
     private let marks: MarkWriter<Partitions, Log>
-    /// ``Shard/primarySince`` of this primary.
+    /// The revision at which this node became the primary.
     private let since: Revision
     private let settings: KeyMoverSettings
     private let wallClock: () -> Int64
@@ -59,16 +59,16 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private var queue: [QueuedTransfer] = []
     /// The callers that wait for a ``DrainReport``.
     private var drainQueries: [KeyTicket] = []
-    /// Keys that may be at the target, too. They are pinned.
+    /// Keys that may also exist at the target. They are pinned: clients can only read them.
     private var duplicates: [[UInt8]] = []
     /// Whether all keys may be duplicates, and are not listed yet.
     private var mustListKeys: Bool
     private var areDuplicatesSecured = true
-    /// The time of the mark that follows the duplicates in the stream.
+    /// The time of the archive timestamp that was written after the duplicates.
     private var markTime: Int64?
-    /// Whether the target knows the opening, and has no copy from a former primary.
+    /// Whether the target knows that the slot is open, and has no keys left by a former primary.
     private var isConfirmed = false
-    /// Whether the target may have pinned keys.
+    /// Whether the target may still block writes to some keys, and so needs a `release` request.
     private var mustRelease = true
     private var isDrained = false
     private var isReturned = false
@@ -81,7 +81,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private var requests: [KeyRequest] = []
     private var actions: [KeyMoverAction] = []
 
-    /// - Parameter isInherited: Whether another process may have sent keys of this opening.
+    /// - Parameter isInherited: Whether a former primary may already have sent keys of the slot.
     init(
         _ assignment: OpenSlotAssignment, isInherited: Bool, since: Revision,
         store: ReplicatedStore<Partitions, Log>, marks: MarkWriter<Partitions, Log>,
@@ -323,7 +323,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
                 actions.append(.finish(queue.removeFirst().ticket, queued.outcome))
                 continue
             }
-            // Keys that are sent into a dead link would stay pinned until the target is back.
+            // Keys that are sent into a dead link would stay read-only until the target is back.
             guard isLinked else { return }
             queue[0].position = first
             failure = nil
@@ -331,7 +331,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         }
     }
 
-    /// Pins a batch of keys and sends it. `queued` is nil for keys that finish a migration job.
+    /// Blocks writes to these keys and sends them. `queued` is nil if no `MIGRATE` asked for them.
     private func send(_ keys: ArraySlice<[UInt8]>, for queued: QueuedTransfer?, at now: Instant) {
         let keys = keys.prefix(settings.batchKeyLimit)
         keyspace.updateRules(of: slot) { $0.pinned.formUnion(keys) }
@@ -388,7 +388,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         actions.append(.finish(queued.ticket, queued.outcome))
     }
 
-    /// Answers drain queries and finishes a migration. No client can add a key to an empty slot.
+    /// Reports whether keys are left, and finishes a migration. Clients cannot refill the slot.
     private func drain(isLinked: Bool, at now: Instant) {
         if hasKeys {
             report(.hasKeys)

@@ -1,11 +1,12 @@
 package import EmberCluster
 
-/// An open slot, as the primary of its source or of its target sees it.
+/// An open slot, whose keys move one by one after `CLUSTER SETSLOT`, as the primary of its source
+/// or target shard sees it.
 package struct OpenSlotAssignment: Identifiable, Hashable, Sendable {
     /// The primary of the other shard.
     package struct Peer: Hashable, Sendable {
         package let shard: ShardID
-        /// ``Shard/primarySince``.
+        /// The revision at which that node became the primary.
         package let since: Revision
         package let node: NodeID
         /// Where clients reach it.

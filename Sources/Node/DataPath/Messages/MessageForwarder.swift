@@ -8,36 +8,37 @@ package enum Forwarding: Comparable, Sendable {
     case congested
 }
 
-/// The publishers' end of the message links: keeps the topics of other nodes, and queues each
-/// message for the nodes that want it.
+/// Forwards Pub/Sub messages to other nodes. It records the channels and patterns (topics) that
+/// each node subscribes to, and queues each message for the nodes that want it.
 struct MessageForwarder: Sendable {
     private struct Link: Sendable {
         let node: NodeID
         var isAlive: Bool
         var topics: Set<Topic> = []
         var patternCount = 0
-        /// The sum of the costs of the topics.
+        /// The approximate memory of the node's subscriptions, in bytes.
         var cost = 0
         var reader = FrameReader()
         var queue = FrameQueue()
-        /// The last mark, until it is echoed.
+        /// The subscription version that the node last sent, until it is echoed back as a
+        /// confirmation.
         var mark: UInt64?
         /// The serial number of the last queued message, so that a message that matches several of
         /// the node's topics is sent only once.
         var lastMessage = 0
     }
 
-    /// Bytes in a queue from which publishers slow down.
+    /// Publishers are slowed down once a link's queue has this many bytes.
     private static let congestionByteCount = 4 << 20
     /// Bytes in a queue beyond which messages are dropped.
     private static let queueByteLimit = MessageFrame.byteLimit
-    /// Bytes in all queues beyond which only short queues take more.
+    /// Once all queues together have this many bytes, only short queues accept more messages.
     private static let totalByteLimit = 256 << 20
     private static let shortQueueByteLimit = 1 << 20
 
     private var members: [NodeID: MessagePeer] = [:]
     private var links: [Int: Link] = [:]
-    /// The numbers of the links that want each topic.
+    /// For each channel or pattern, the numbers of the links whose nodes subscribe to it.
     private var wanted = TopicTable<[Int]>()
     private var lastLink = 0
     private var lastMessage = 0
@@ -113,7 +114,7 @@ struct MessageForwarder: Sendable {
         for number in due.sorted() where isWritable(.inbound(number)) {
             var chunk = links[number]!.queue.isEmpty ? [] : links[number]!.queue.takeChunk()
             totals.queuedBytes -= chunk.count
-            // The echo does not wait behind the queue.
+            // Confirm the subscriptions at once, ahead of the queued messages.
             if let mark = links[number]!.mark.take() { MessageFrame.mark(mark).write(to: &chunk) }
             actions.append(.send(chunk, on: .inbound(number)))
         }

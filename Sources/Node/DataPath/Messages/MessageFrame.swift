@@ -13,7 +13,7 @@
 
 import EmberCluster
 
-/// One frame of a message link.
+/// One frame of the protocol that carries Pub/Sub subscriptions and messages between nodes.
 enum MessageFrame {
     case subscribe(Topic)
     case unsubscribe(Topic)
@@ -135,7 +135,7 @@ struct FrameQueue: Sendable {
 
 /// Messages that have arrived from another node, in their order.
 package struct MessageBatch: Sendable {
-    /// Whole frames that are not malformed.
+    /// The encoded messages, as complete and validated frames.
     var bytes: [UInt8] = []
 
     package func forEach(_ body: (Message) -> Void) {

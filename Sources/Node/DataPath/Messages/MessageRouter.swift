@@ -29,7 +29,8 @@ package struct MessagePeer: Equatable, Sendable {
     }
 }
 
-/// A connection that carries topics in one direction, and messages in the other.
+/// A Pub/Sub connection between two nodes. It carries subscriptions in one direction, and messages
+/// in the other.
 package enum MessageLink: Hashable, Sendable {
     /// This node has opened the link, and receives messages on it.
     case outbound(Int)
@@ -42,9 +43,10 @@ package enum MessageAction: Equatable, Sendable {
     case connect(MessageLink, to: NodeID)
     case send([UInt8], on: MessageLink)
     case close(MessageLink)
-    /// The waits with this number and with all lower ones have ended.
+    /// The other nodes know the subscriptions of all waits up to this number, or have timed out.
     case confirm(through: Int)
-    /// A wait for this peer's echo has timed out. Later waits skip the peer until it answers again.
+    /// This peer has not confirmed a subscription in time. Nobody waits for it until it answers
+    /// again.
     case timedOut(NodeID)
 }
 
@@ -60,7 +62,8 @@ package struct MessageTotals: Equatable, Sendable {
     package internal(set) var queuedBytes = 0
 }
 
-/// Both ends of a node's message links. Every input is followed by ``poll(at:isWritable:)``.
+/// Routes Pub/Sub subscriptions and messages between this node and the others. Call
+/// ``poll(at:isWritable:)`` after each input.
 package struct MessageRouter: Sendable {
     private var announcer = TopicAnnouncer()
     private var forwarder = MessageForwarder()
@@ -76,7 +79,7 @@ package struct MessageRouter: Sendable {
     /// The topic has lost its last subscriber on this node.
     package mutating func unsubscribe(from topic: Topic) { announcer.remove(topic) }
 
-    /// Waits until the nodes that can be reached know the present topics, for 2 s at most.
+    /// Begins a wait, of 2 s at most, until all reachable nodes know this node's subscriptions.
     ///
     /// - Returns: The number of the wait; nil if they know them already.
     package mutating func awaitAnnouncement(at now: Instant) -> Int? { announcer.wait(at: now) }
@@ -90,7 +93,7 @@ package struct MessageRouter: Sendable {
 
     // MARK: The cluster
 
-    /// - Parameter peers: All other members.
+    /// Updates the list of the other members of the cluster.
     package mutating func follow(_ peers: [MessagePeer]) {
         announcer.follow(peers)
         forwarder.follow(peers)
@@ -140,13 +143,13 @@ package struct MessageRouter: Sendable {
         forwarder.poll(isWritable: isWritable, into: &actions)
         for case .send(let bytes, _) in actions {
             sentBytes += bytes.count
-            // More chunks may wait.
+            // A full chunk suggests that more is queued, so poll again at once.
             if bytes.count >= FrameQueue.chunkByteCount { next = now }
         }
         return (actions, next)
     }
 
-    /// Whether this node has anybody to announce its topics to.
+    /// Whether there are other nodes that must learn of this node's subscriptions.
     package var hasPeers: Bool { announcer.hasPeers }
 
     package var totals: MessageTotals {

@@ -1,6 +1,7 @@
 @_spi(Mutants) import EmberCluster
 
-/// The subscribers' end of the message links: announces this node's topics, and takes messages.
+/// Announces this node's Pub/Sub channels and patterns (topics) to the other nodes, and receives
+/// the matching messages.
 ///
 /// Each new topic increments a version. After the topics, this node sends the version in a mark,
 /// and the peer echoes the mark to confirm that it knows those topics. A `SUBSCRIBE` waits for the
@@ -14,10 +15,11 @@ struct TopicAnnouncer: Sendable {
         /// The topics that existed when the link opened, which are sent first. The lists share the
         /// table's memory.
         var unsent: [ArraySlice<TopicTable<Void>.Entry>]
-        /// The changes of topics since the link opened.
+        /// The subscribe and unsubscribe frames that are queued since the link opened.
         var queue = FrameQueue()
         var reader = FrameReader()
-        /// The versions of the last mark, and of the last echo.
+        /// The last version of the subscriptions that was sent, and the last that the peer has
+        /// confirmed.
         var marked: UInt64 = 0
         var known: UInt64 = 0
         var nextHeartbeat = Instant.zero
@@ -30,10 +32,10 @@ struct TopicAnnouncer: Sendable {
         var link: Link?
         var retryAt = Instant.zero
         var retryDelay = TopicAnnouncer.retryDelayMin
-        /// Whether a link has failed since its last echo.
+        /// Whether a link has failed since the peer last confirmed the subscriptions.
         var hasFailed = false
-        /// Whether a wait has timed out for it since its last echo. Gossip does not notice a cut
-        /// between only two nodes.
+        /// Whether a `SUBSCRIBE` has timed out waiting for this peer, which has not answered since.
+        /// Gossip cannot replace this flag, because it misses a network cut between only two nodes.
         var isOverdue = false
 
         /// Whether `SUBSCRIBE` waits for this peer. A suspect counts unless its link has failed,
@@ -51,11 +53,12 @@ struct TopicAnnouncer: Sendable {
         let deadline: Instant
     }
 
-    /// How long `SUBSCRIBE` waits for the echoes. Lower: the messages of a busy node may miss a new
-    /// subscriber. Higher: `SUBSCRIBE` takes longer when a node begins to hang, or is cut off.
+    /// How long `SUBSCRIBE` waits for other nodes to confirm it. Lower: messages from a busy node
+    /// may miss a new subscriber. Higher: `SUBSCRIBE` takes longer when a node hangs, or is cut
+    /// off.
     private static let waitLimit = Duration.seconds(2)
-    /// The time between two marks on an idle link. Only a write reveals that the peer has lost the
-    /// connection, for example in a reboot.
+    /// The time between two heartbeats on an idle link. Only a write reveals that the peer has lost
+    /// the connection, for example in a reboot.
     private static let heartbeatInterval = Duration.seconds(1)
     /// The first delay before reconnecting. It doubles with each failure, and the first retries fit
     /// into ``waitLimit``.
@@ -68,7 +71,7 @@ struct TopicAnnouncer: Sendable {
     private var topics = TopicTable<Void>()
     private var version: UInt64 = 1
     private var peers: [Peer] = []
-    /// The subscriptions that wait for echoes. Their numbers, versions and deadlines all ascend.
+    /// The subscriptions that wait for other nodes to confirm them, oldest first.
     private var waits: [Wait] = []
     private var lastWait = 0
     private var lastLink = 0
@@ -176,7 +179,8 @@ struct TopicAnnouncer: Sendable {
         endWaits(at: now, into: &actions)
         var next = waits.first?.deadline ?? .distantFuture
         for index in peers.indices {
-            // Keep connecting to an overdue peer, because only its echo shows that it is back.
+            // Keep connecting to a peer that has timed out, because only its answer shows that it
+            // is back.
             let isNeeded = isNeeded(by: peers[index]) || peers[index].isOverdue
             if let number = peers[index].link?.number {
                 guard isWritable(.outbound(number)) else { continue }
@@ -206,7 +210,7 @@ struct TopicAnnouncer: Sendable {
             || peer.facts.sharesShard && !topics.isEmpty
     }
 
-    /// The version up to which all awaited peers know their topics.
+    /// The latest version of this node's subscriptions that all awaited peers have confirmed.
     private var knownVersion: UInt64 { peers.reduce(version) { min($0, knownVersion(of: $1)) } }
 
     /// The version that the peer has confirmed, or the present version if nobody waits for the

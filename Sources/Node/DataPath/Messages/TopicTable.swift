@@ -30,7 +30,7 @@ package struct PatternBudget: Sendable {
     }
 }
 
-/// A value for each of some topics, and the search for the topics that a message matches.
+/// A dictionary keyed by Pub/Sub channels and patterns, which can find those that match a message.
 ///
 /// The order of the entries is deterministic: it depends only on the order of the changes.
 package struct TopicTable<Value: Sendable>: Sendable {
@@ -39,11 +39,11 @@ package struct TopicTable<Value: Sendable>: Sendable {
         package fileprivate(set) var value: Value
     }
 
-    /// Steps that one pattern may take beyond some for each byte of the channel. A pattern that
-    /// needs more does not match, and so cannot keep messages from the other patterns.
+    /// The matching steps that one pattern may take, on top of a few for each byte of the channel.
+    /// A pattern that needs more does not match, so it cannot use up the budget of the others.
     private static var patternStepLimit: Int { 16 << 10 }
 
-    /// One list for each kind.
+    /// The entries, in one list each for channels, patterns and sharded channels.
     private var lists: [[Entry]] = [[], [], []]
     private var positions: [Topic: Int] = [:]
 
@@ -66,7 +66,7 @@ package struct TopicTable<Value: Sendable>: Sendable {
         lists[Int(topic.kind.rawValue)].append(Entry(topic: topic, value: value))
     }
 
-    /// - Returns: Whether the topic was present.
+    /// Removes a topic, and returns whether it was present.
     @discardableResult
     package mutating func remove(_ topic: Topic) -> Bool {
         guard let position = positions.removeValue(forKey: topic) else { return false }

@@ -25,7 +25,7 @@ final class ScriptCatalog {
         let state: LuaState
         /// The loaded libraries, by their positions in the table of functions.
         var libraries: [Int: LuaLibrary] = [:]
-        /// The memory that the registry knows of.
+        /// The memory usage that was last reported to the ``ScriptRegistry``, in bytes.
         private var reportedBytes = 0
         private let registry: ScriptRegistry
         private let isOfFunctions: Bool
@@ -76,7 +76,7 @@ final class ScriptCatalog {
 
     // MARK: Finding
 
-    /// - Parameter name: The first argument of the request.
+    /// Finds the script or function that a request names in its first argument, `name`.
     func find(_ name: UnsafeRawBufferPointer, as naming: ScriptNaming) -> Target {
         switch naming {
         case .source:
@@ -99,7 +99,7 @@ final class ScriptCatalog {
         }
     }
 
-    /// Forgets all scripts if the node's cache has lost some.
+    /// Clears this thread's scripts if any were removed from the node's shared script cache.
     func followCache() {
         let generation = registry.cache.generation
         guard generation != cacheGeneration else { return }

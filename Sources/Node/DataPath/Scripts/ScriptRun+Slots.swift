@@ -22,7 +22,7 @@ extension ScriptRun {
 
     // MARK: The request
 
-    /// Whether the declared keys are served here. It locks nothing.
+    /// Checks that this node serves the script's declared keys, without locking anything.
     func admitRequest(at routing: KeyRouting, into reply: inout ReplyWriter) -> Bool {
         switch verdict(at: routing, isWrite: traits.declaresWrites) {
         case .serve, .openSlot, .readCopy, .serveWithoutLease: return true
@@ -81,7 +81,8 @@ extension ScriptRun {
     private func admit(
         _ id: CommandID, _ frame: CommandFrame, in slot: HashSlot, into reply: inout ReplyWriter
     ) -> Bool {
-        // Check each write, because the script may have entered a write-closed slot by a read.
+        // Check each write: the script may have begun by reading a slot that is closed only to
+        // writes.
         if id.isWrite, let refusal = gate.refusal(ofClosed: .init(.slot(slot), isWrite: true)) {
             return refuse(refusal, into: &reply)
         }
@@ -94,7 +95,8 @@ extension ScriptRun {
         }
     }
 
-    /// Checks each key of an open slot at its first use. The verdict holds until the unit ends.
+    /// Checks that each key of a slot that moves key by key is on this node. A key is checked at
+    /// its first use, and stays valid until the script or its transaction ends.
     private func admit(
         _ keys: [[UInt8]], by route: OpenRoute, into reply: inout ReplyWriter
     ) -> Bool {
@@ -128,7 +130,8 @@ extension ScriptRun {
         return false
     }
 
-    /// `KEYS`, `SCAN`, `RANDOMKEY` and `FLUSHALL`. With one slot held they see only that slot.
+    /// Checks a command that names no keys: `KEYS`, `SCAN`, `RANDOMKEY` or `FLUSHALL`. If the
+    /// script has locked only one slot, the command sees only that slot.
     private func admitAllKeys(for id: CommandID, into reply: inout ReplyWriter) -> Bool {
         let isWrite = id.isWrite
         if case .slot = unit.scope {
@@ -148,7 +151,8 @@ extension ScriptRun {
             // would report a false success.
             if traits.flags == nil { mayRepeat = false }
             return enterAllSlots(isWrite: isWrite)
-        // The store of a replica refuses reads while it is not whole.
+        // No check is needed here: a replica's store itself refuses reads while its copy is
+        // incomplete.
         case .openSlot, .readCopy, .serveWithoutLease: return enterAllSlots(isWrite: false)
         case .wait(let reason): return wait(for: reason, into: &reply)
         case .refuse(let refusal): return refuse(refusal, into: &reply)
@@ -157,7 +161,8 @@ extension ScriptRun {
 
     // MARK: Slots
 
-    /// As in Redis, a script without a shebang may use the keys that it has found on the node.
+    /// Lets the script use all slots of this node. As in Redis, a script without a shebang may use
+    /// any key that it has found here.
     private func enterAllSlots(isWrite: Bool) -> Bool {
         if traits.flags == nil { usesAllSlots = true }
         if unit.scope == nil, isWrite || usesAllSlots { unit.hold(.allSlots) }
@@ -204,8 +209,8 @@ extension ScriptRun {
         return true
     }
 
-    /// The gate's verdict on a slot. Disk space is not checked here, because a full disk refuses
-    /// only the individual writes of a script.
+    /// Decides whether this node may serve the slot now. Disk space is not checked here, because a
+    /// full disk refuses only the individual writes of a script.
     private func verdict(at routing: KeyRouting, isWrite: Bool) -> ServingGate.Verdict {
         gate.admit(ServingGate.Request(routing, isWrite: isWrite, readsCopies: thread.readsCopies))
     }
@@ -214,7 +219,8 @@ extension ScriptRun {
 
     // These return false, so that a check can end with them.
 
-    /// The request is executed again later. Within `EXEC` it cannot wait, and gets an error.
+    /// Interrupts the script so that its request is retried later. Within `EXEC` it gets an error
+    /// instead.
     func wait(for reason: RequestWait, into reply: inout ReplyWriter) -> Bool {
         guard isInTransaction else {
             interruption = .waits(reason)
@@ -232,8 +238,9 @@ extension ScriptRun {
         return interrupt(since: mark, &reply)
     }
 
-    /// Makes the error at `mark` the reply of the whole request. If a client must not repeat the
-    /// request, because a transaction has other commands for example, the error is a plain one.
+    /// Ends the script, and makes the error written from position `mark` on the whole request's
+    /// reply. If a retry would be unsafe, as in a transaction with other commands, it becomes a
+    /// plain error.
     private func interrupt(since mark: Int, _ reply: inout ReplyWriter) -> Bool {
         if !mayRepeat, database == nil {
             reply.truncate(to: mark)

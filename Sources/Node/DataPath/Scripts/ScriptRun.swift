@@ -15,11 +15,12 @@ final class ScriptRun: ScriptHost {
         case waits(RequestWait)
         /// This error is the reply.
         case refused([UInt8])
-        /// The script holds one database, and needs another. It runs again at once, and holds all.
+        /// The script has locked one database and needs another. It restarts at once with all
+        /// locked.
         case needsAllSlots
     }
 
-    /// A `PUBLISH` or `SPUBLISH` that waits for the end of the unit.
+    /// A `PUBLISH` or `SPUBLISH` that is deferred until the script or its transaction commits.
     struct Message {
         let id: CommandID
         let words: [[UInt8]]
@@ -32,13 +33,13 @@ final class ScriptRun: ScriptHost {
 
     let traits: ScriptTraits
     let thread: any ScriptThread
-    /// The gate stays as it was at the start, as for any other command that takes long.
+    /// The lease and routing as of the script's start. They are not refreshed while it runs.
     let gate: ServingGate
     let unit: ScriptUnit
     let isInTransaction: Bool
     /// Whether a client may send its request again if the script is undone.
     var mayRepeat: Bool
-    /// In Unix milliseconds.
+    /// The time that all commands of the script see, in Unix milliseconds.
     let now: Int64
     private let mayGiveWay: Bool
     private let commands: CommandTable
@@ -50,11 +51,11 @@ final class ScriptRun: ScriptHost {
     private(set) var database: Database?
     /// Whether memory was short at the start.
     var lacksMemory = false
-    /// The slot of the last command on keys, and the gate's verdict on that slot.
+    /// The slot of the last command on keys, and whether this node may serve that slot.
     var current: (slot: HashSlot, verdict: ServingGate.Verdict)?
     /// Whether the script may use all slots of the node.
     var usesAllSlots: Bool
-    /// The keys of open slots that the script may use.
+    /// The keys in slots that move key by key which were already checked, and may be used.
     var admittedKeys: Set<[UInt8]> = []
     var interruption: Interruption?
     /// Whether a limit of Lua or of the reply has ended the script after a write.
@@ -106,7 +107,8 @@ final class ScriptRun: ScriptHost {
         if id.isWrite || isMessage, !count(isMessage: isMessage, into: &reply) {
             return .abort
         }
-        // Lua's hook runs only every few commands, so poll at once after one that may be slow.
+        // Lua's periodic hook may not run for a while, so check the time after a possibly slow
+        // command.
         return id.mayTakeLong || !id.isKeyed ? poll() : .proceed
     }
 
@@ -196,7 +198,7 @@ final class ScriptRun: ScriptHost {
         return false
     }
 
-    /// Counts a write or a message that has its reply.
+    /// Charges an executed write or `PUBLISH` to the script's size budget.
     ///
     /// - Returns: False if the script has run out of its budget, and is interrupted.
     private func count(isMessage: Bool, into reply: inout ReplyWriter) -> Bool {
@@ -232,7 +234,7 @@ final class ScriptRun: ScriptHost {
 
     // MARK: Executing
 
-    /// Executes an admitted command. Blocking commands return at once, because no waiter is passed.
+    /// Executes a command that has passed all checks. Blocking commands return at once.
     private func execute(
         _ id: CommandID, _ frame: CommandFrame, at routing: KeyRouting, isMessage: Bool,
         into reply: inout ReplyWriter

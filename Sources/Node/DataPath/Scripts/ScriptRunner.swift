@@ -7,11 +7,12 @@ package import Keyspace
 import LuaSandbox
 package import RESPCodec
 
-/// Runs the scripts of one I/O thread, each as one unit of effects.
+/// Runs the scripts of one I/O thread. The writes of each script are replicated as one atomic unit.
 ///
 /// Owner: that thread.
 package final class ScriptRunner {
-    /// The maximum bytes of a unit's effects and messages. A larger unit is stopped and undone.
+    /// The maximum bytes of writes and Pub/Sub messages of one script, which is undone if it
+    /// exceeds them.
     package var effectByteLimit = UnitBudget.effectByteLimit
 
     let unit: ScriptUnit
@@ -22,7 +23,7 @@ package final class ScriptRunner {
     private let catalog: ScriptCatalog
     /// Whether memory was short when the present `EXEC` began; nil outside of `EXEC`.
     private var transactionLacksMemory: Bool?
-    /// Whether `EXEC` has passed the checks of a write.
+    /// Whether the current `EXEC` was admitted as a write, so that its scripts may write.
     private var transactionMayWrite = false
     /// Whether a client may resend the request if a script is undone. False in a transaction with
     /// other commands, because the client would repeat those too.
@@ -32,7 +33,7 @@ package final class ScriptRunner {
     private(set) var mayGiveWay = true
     /// Whether a script of the present transaction was undone to let another thread run.
     private(set) var hasGivenWay = false
-    /// The Pub/Sub messages of finished scripts. They are published after their unit has ended.
+    /// The Pub/Sub messages of finished scripts. They are published once the writes are committed.
     private var messages: ArraySlice<ScriptRun.Message> = []
     /// How many ``CommitActions`` the transaction had before the present script.
     private var earlierActionCount = 0
@@ -59,8 +60,10 @@ package final class ScriptRunner {
         execute(id, frame, thread, holdingAll: false, into: &reply)
     }
 
-    /// - Parameter holdingAll: Whether an earlier try has shown that the script needs more than one
-    ///   database.
+    /// Makes one attempt to run the script.
+    ///
+    /// - Parameter holdingAll: Whether to lock all databases, because an earlier attempt needed
+    ///   several.
     private func execute(
         _ id: CommandID, _ frame: CommandFrame, _ thread: any ScriptThread, holdingAll: Bool,
         into reply: inout ReplyWriter
@@ -133,7 +136,7 @@ package final class ScriptRunner {
         }
     }
 
-    /// Makes the following scripts part of the transaction's unit, until ``endTransaction()``.
+    /// Makes the following scripts part of the transaction, until ``endTransaction()``.
     func beginTransaction(
         in held: borrowing KeyspaceUnit, savepoint: Savepoint?, of transaction: Transaction,
         lacksMemory: Bool
@@ -146,7 +149,7 @@ package final class ScriptRunner {
         unit.join(held, savepoint: savepoint)
     }
 
-    /// Call this after the transaction's unit has ended. The scripts' messages stay queued.
+    /// Call this after the transaction has released its locks. The scripts' messages stay queued.
     func endTransaction() {
         guard transactionLacksMemory.take() != nil else { return }
         mayRepeat = true
@@ -195,7 +198,8 @@ package final class ScriptRunner {
         return nil
     }
 
-    /// Checks the flags, and makes room in the memory, because nothing is evicted within a unit.
+    /// Checks that the script's flags allow it to run now, and evicts keys to make room for its
+    /// writes. Nothing can be evicted once the script runs.
     private func admitWrites(
         of run: ScriptRun, _ frame: CommandFrame, at routing: KeyRouting,
         into reply: inout ReplyWriter
@@ -271,7 +275,7 @@ package final class ScriptRunner {
         }
     }
 
-    /// Keeps or undoes the writes of the script, and ends its unit.
+    /// Commits or undoes the writes of the script.
     private func finish(_ run: ScriptRun, into reply: inout ReplyWriter) {
         let thread = run.thread
         if run.interruption != nil || run.isStopped || watch.isOverdue {
@@ -296,6 +300,6 @@ package final class ScriptRunner {
 }
 
 extension KeyRouting {
-    /// Nil unless the request has keys of one slot.
+    /// The slot of the request's keys; nil if it has no keys, or keys of several slots.
     package var slot: HashSlot? { if case .slot(let slot) = self { slot } else { nil } }
 }

@@ -11,7 +11,7 @@ package protocol ScriptThread: CommandThread {
     /// Whether `CLIENT PAUSE` holds writes back.
     var pausesWrites: Bool { get }
 
-    /// Reads the lease clock.
+    /// Returns the current time on the monotonic clock that leases use.
     func readClock() -> Instant
 
     // MARK: The reply
@@ -53,7 +53,7 @@ package protocol ScriptThread: CommandThread {
     /// The reply that `PUBLISH` or `SPUBLISH` would have now. Partitions may be locked.
     func receiverCount(_ id: CommandID, _ frame: CommandFrame) -> Int
 
-    /// Sends the message of a `PUBLISH` or `SPUBLISH`, after the script's unit has ended.
+    /// Sends the message of a `PUBLISH` or `SPUBLISH`, after the script's writes are committed.
     func publish(_ id: CommandID, _ frame: CommandFrame)
 
     func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer)
@@ -70,7 +70,7 @@ package protocol ScriptThread: CommandThread {
 extension ScriptThread {
     package var scriptThread: (any ScriptThread)? { self }
 
-    /// For a thread without a command log.
+    /// Returns nil, which is the default for a thread without a command log.
     package func describeScript(_ frame: CommandFrame) -> LoggedCommand? { nil }
 }
 

@@ -7,7 +7,7 @@ import RESPCodec
 final class ScriptWatch: ScriptSupervisor {
     /// After running this long, a script is registered as slow, so that other threads see it.
     private static let slowTime = Duration.milliseconds(1)
-    /// The time between two answers to the watchdog.
+    /// How often a slow script answers the watchdog, which checks that threads are not stuck.
     private static let probeInterval = Duration.milliseconds(100)
     /// `FUNCTION STATS` shows so many arguments, and so many bytes of each.
     private static let shownLimit = (arguments: 128, bytes: 1_024)
@@ -53,8 +53,10 @@ final class ScriptWatch: ScriptSupervisor {
 
     func poll() -> ScriptVerdict { poll(mayGiveWay: false) }
 
-    /// - Parameter mayGiveWay: Whether the script can be undone and run again. The verdict is
-    ///   `abort` if it should be.
+    /// Checks whether the running script may continue. Lua's hook calls this periodically.
+    ///
+    /// - Parameter mayGiveWay: Whether the script may be undone and rerun to let another thread
+    ///   lock its keys. The result is `abort` if that is needed.
     func poll(mayGiveWay: Bool) -> ScriptVerdict {
         guard let request else { return .proceed }
         let now = request.thread.readClock()

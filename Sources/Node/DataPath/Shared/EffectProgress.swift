@@ -1,17 +1,19 @@
 package import EmberCluster
 import Synchronization
 
-/// How far the effects of this node's writes have got: which are written, and which are safe.
+/// Tracks, as offsets in the replication stream, how far this node's writes are executed, and how
+/// far they are safe to acknowledge.
 ///
-/// A reply that depends on an effect leaves when that effect is safe (see "Replicas and failover"
-/// in ShardReplication/DESIGN.md): replicas have it, if the cluster's durability asks for that, and
-/// the disk, if the node's persistence does.
+/// A reply is sent once the writes that it depends on are safe (see "Replicas and failover" in
+/// ShardReplication/DESIGN.md). That means that the replicas have them, with synchronous
+/// replication, and the disk, if the node's persistence setting requires it.
 ///
 /// Writers: the store, and whoever replicates. Readers: the I/O threads.
 package final class EffectProgress: Sendable {
-    /// ``safeOffset`` while no reply waits.
+    /// The value of ``safeOffset`` when replies need not wait.
     package static let unlimited = UInt64.max
-    /// ``safeOffset`` while replies wait for no effect, but some of them may never leave.
+    /// The value of ``safeOffset`` when replies need not wait, but those to some writes must be
+    /// dropped.
     private static let everything = UInt64.max - 1
 
     /// Names a call of ``holdAll()``. A release that was computed before that call is ignored.
@@ -54,10 +56,10 @@ package final class EffectProgress: Sendable {
 
     package init() {}
 
-    /// Offset of the last effect that is written.
+    /// The offset in the replication stream after the last executed write.
     package var writtenOffset: UInt64 { written.value.load(ordering: .acquiring) }
 
-    /// Replies that depend on effects up to this offset may leave.
+    /// Replies that depend on writes up to this offset may be sent.
     ///
     /// Sequentially consistent: an I/O thread first says that replies wait, then reads this; a
     /// writer first moves this, then checks whether replies wait. So at least one of them sees the
@@ -68,7 +70,7 @@ package final class EffectProgress: Sendable {
             flushed.load(ordering: .sequentiallyConsistent))
     }
 
-    /// The part of ``safeOffset`` that depends on this node's disk.
+    /// The offset up to which this node's disk has the writes. It is one limit of ``safeOffset``.
     package var flushedOffset: UInt64 { flushed.load(ordering: .relaxed) }
 
     /// The writes that the disk has room for.
@@ -79,7 +81,8 @@ package final class EffectProgress: Sendable {
     /// Whether the disk is too full for writes. Reads go on, and deletions may.
     package var refusesWrites: Bool { diskAdmission.refusesWrites }
 
-    /// Whether so much was written since the last commit that ``diskAdmission`` may be outdated.
+    /// Whether so much was written since the last disk write that ``diskAdmission`` may be
+    /// outdated.
     package var isCommitDue: Bool { writtenOffset > admitted.load(ordering: .relaxed) }
 
     /// A snapshot of the offsets that release replies. ``safeOffset`` is read first, because the
@@ -92,22 +95,23 @@ package final class EffectProgress: Sendable {
                 ? safe.load(ordering: .sequentiallyConsistent) : nil)
     }
 
-    /// Records that effects are written up to `offset`. Call this before others can see them.
+    /// Records that writes are executed up to `offset`. Call this before other clients can see
+    /// them.
     package func write(through offset: UInt64) {
         written.value.store(offset, ordering: .releasing)
     }
 
     // MARK: Sending
 
-    /// Returns when the kernel has the effects up to `offset`, for each replica that keeps up (see
-    /// "Effects leave before replies" in ShardReplication/DESIGN.md). The caller must not hold a
-    /// partition.
+    /// Sends the writes up to `offset` to the socket of each replica that keeps up (see
+    /// "Effects leave before replies" in ShardReplication/DESIGN.md). The caller must not hold the
+    /// lock of a partition.
     @inline(__always)
     package func send(through offset: UInt64) {
         if offset > sent.load(ordering: .acquiring) { sendUnsent() }
     }
 
-    /// Calls ``send(through:)`` for all effects so far.
+    /// Sends all writes so far to the replicas that keep up.
     package func sendAll() { send(through: writtenOffset) }
 
     @inline(never)
@@ -119,7 +123,8 @@ package final class EffectProgress: Sendable {
         sender.withLock { $0.send = send }
     }
 
-    /// Records how far the replicas' feeds have sent; ``unlimited`` while no replica keeps up.
+    /// Records the offset sent to all replicas that keep up; ``unlimited`` if there is no such
+    /// replica.
     package func noteSent(through offset: UInt64) { sent.store(offset, ordering: .releasing) }
 
     // MARK: Following
@@ -127,13 +132,13 @@ package final class EffectProgress: Sendable {
     /// Whether this node is a replica whose link to its primary makes no progress.
     package var isReplicationStalled: Bool { isLinkStalled.load(ordering: .relaxed) }
 
-    /// Sets ``isReplicationStalled``.
+    /// Records whether this replica's link to its primary makes no progress.
     package func replication(isStalled: Bool) { isLinkStalled.store(isStalled, ordering: .relaxed) }
 
     /// Whether this node is a replica with keys that its primary has lost.
     package var hasPrimaryLostKeys: Bool { isLinkRefused.load(ordering: .relaxed) }
 
-    /// Sets ``hasPrimaryLostKeys``.
+    /// Records whether this replica has keys that its primary has lost.
     package func primary(hasLostKeys: Bool) { isLinkRefused.store(hasLostKeys, ordering: .relaxed) }
 
     // MARK: Back pressure
@@ -144,12 +149,12 @@ package final class EffectProgress: Sendable {
         return limit != Self.unlimited && writtenOffset >= limit
     }
 
-    /// Writes wait while ``writtenOffset`` has reached this offset.
+    /// Makes writers wait once ``writtenOffset`` reaches `offset`.
     package func limitWrites(to offset: UInt64) { limit.store(offset, ordering: .relaxed) }
 
     // MARK: Releasing
 
-    /// From now on all replies wait, until a release names the returned hold.
+    /// Holds back all replies from now on, until a release passes the returned token.
     package func holdAll() -> Hold {
         hold.withLock { hold in
             hold.number += 1
@@ -161,13 +166,13 @@ package final class EffectProgress: Sendable {
 
     /// Releases the replies that depend on effects up to `offset`. Any thread may call this.
     ///
-    /// - Parameter known: The last hold that the caller knows of; nil if there is none.
+    /// - Parameter known: The last token from ``holdAll()`` that the caller has seen; nil if none.
     package func release(through offset: UInt64, after known: Hold? = nil) {
         release(through: offset, abandoningAfter: Self.unlimited, known)
     }
 
-    /// Releases all replies except those to writes with effects after `offset`. The store takes no
-    /// further write.
+    /// Releases all replies except those to writes after `offset`, which are never sent. The store
+    /// accepts no further write.
     package func releaseReads(abandoningAfter offset: UInt64, after known: Hold? = nil) {
         release(through: Self.everything, abandoningAfter: offset, known)
     }
@@ -182,8 +187,8 @@ package final class EffectProgress: Sendable {
         if isCurrent { notifyListeners() }
     }
 
-    /// Releases replies whose effects are safe, even though this node has stopped serving. An I/O
-    /// thread may miss the notification, so repeat the call while ``hasWaiting`` is true.
+    /// Releases the replies up to `offset` in a handover, although this node has stopped serving.
+    /// An I/O thread may miss the notification, so repeat the call while ``hasWaiting`` is true.
     package func handOver(through offset: UInt64) {
         handedOver.store(offset, ordering: .releasing)
         notifyListeners()
@@ -198,7 +203,7 @@ package final class EffectProgress: Sendable {
     /// Whether the keys are being read from the disk, so that none can be served.
     package var isLoading: Bool { loads.load(ordering: .relaxed) }
 
-    /// Sets ``isLoading``.
+    /// Records whether the keys are being read from the disk.
     package func load(_ isLoading: Bool) { loads.store(isLoading, ordering: .relaxed) }
 
     /// Publishes which writes the disk has room for, valid until the stream passes `offset`.
@@ -223,7 +228,8 @@ package final class EffectProgress: Sendable {
     /// Whether replies wait in some I/O thread.
     package var hasWaiting: Bool { waiting.load(ordering: .acquiring) > 0 }
 
-    /// - Parameter change: 1 when a thread holds a reply, -1 when the reply leaves or is dropped.
+    /// Updates the count of held replies: `change` is 1 when one is held, and -1 when it is sent or
+    /// dropped.
     package func noteWaiting(_ change: Int) {
         waiting.wrappingAdd(change, ordering: .acquiringAndReleasing)
     }

@@ -16,7 +16,7 @@ package final class FunctionIndex: Sendable {
     package let table: FunctionTable
     /// False while the node has not read its log. Clients get ``loadingError`` then.
     package let isKnown: Bool
-    /// The names in lower case, ascending.
+    /// The location of each function, sorted by its lowercase name.
     private let entries: [(name: [UInt8], location: Location)]
 
     package static let loadingError = "LOADING the node has not loaded its functions yet"

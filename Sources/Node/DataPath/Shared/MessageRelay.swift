@@ -15,7 +15,8 @@ package final class MessageRelay: Sendable {
         var isPollDue = false
         var receiver: Receiver?
 
-        /// - Returns: The function that wakes the links' thread, unless it is awake.
+        /// Asks for a poll. Returns the function that wakes the links' thread; nil if it is already
+        /// awake.
         mutating func requestPoll() -> (@Sendable () -> Void)? {
             defer { isPollDue = true }
             return isPollDue ? nil : wake
@@ -45,7 +46,7 @@ package final class MessageRelay: Sendable {
         wake?()
     }
 
-    /// See ``MessageRouter/awaitAnnouncement(at:)``.
+    /// Calls `answer` once the reachable nodes know this node's subscriptions, or after a timeout.
     ///
     /// - Returns: False if there is no need to wait. The answer is not called then.
     package func awaitAnnouncement(
@@ -73,7 +74,7 @@ package final class MessageRelay: Sendable {
 
     // MARK: The thread of the links
 
-    /// - Parameter wake: Makes that thread call ``poll(at:isWritable:)``.
+    /// Registers the function that makes the links' thread call ``poll(at:isWritable:)``.
     package func onWork(_ wake: @escaping @Sendable () -> Void) {
         state.withLock {
             $0.wake = wake
@@ -99,7 +100,8 @@ package final class MessageRelay: Sendable {
         state.withLock { $0.router.closed(link, at: now) }
     }
 
-    /// Answers the waits that have ended. The caller carries out the other actions.
+    /// Polls the router, and answers the subscriptions that were waiting for other nodes. The
+    /// caller carries out the remaining actions.
     package func poll(
         at now: Instant, isWritable: (MessageLink) -> Bool
     ) -> (actions: [MessageAction], next: Instant) {

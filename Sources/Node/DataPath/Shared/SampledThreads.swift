@@ -13,7 +13,7 @@ package final class SampledThreads: Sendable {
         let name: String
         let read: Reader
         let schedule: Scheduler
-        /// Whether the task of an earlier sample is still in its queue.
+        /// Whether the probe task of an earlier sample still waits in the thread's queue.
         let hasTask = Atomic(false)
 
         init(name: String, read: @escaping Reader, schedule: @escaping Scheduler) {
@@ -35,7 +35,7 @@ package final class SampledThreads: Sendable {
 
     package init() {}
 
-    /// - Parameter name: As the metrics and the API show it, such as `io-0`.
+    /// Registers a thread under the name that the metrics and the API show, such as `io-0`.
     package func add(_ name: String, reading read: @escaping Reader, schedule: @escaping Scheduler)
     {
         members.withLock { $0.append(Member(name: name, read: read, schedule: schedule)) }

@@ -15,7 +15,7 @@ package final class ScriptRegistry: Sendable {
 
     package init() { settings = ScriptSettings() }
 
-    /// ``ScriptSettings/isEnabled``.
+    /// Whether this node runs Lua scripts and functions.
     package var isEnabled: Bool { enabled.load(ordering: .relaxed) }
 
     /// The script settings. New time limits apply to running scripts at once, but a new memory

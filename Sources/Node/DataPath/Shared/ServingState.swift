@@ -27,18 +27,18 @@ package final class ServingState: Sendable {
     /// This lock is held for every change of the routing.
     private let waiting = Mutex(WaitingSlots())
     private let generation = Atomic<UInt64>(1)
-    /// The instants of ``ServingTerm``, in nanoseconds.
+    /// The end of the lease, in nanoseconds. With the next two fields, it forms a ``ServingTerm``.
     private let leaseEnd = Atomic<Int64>(0)
     private let waitEnd = Atomic<Int64>(0)
     private let lastLeaseEnd = Atomic<Int64>(0)
     private let heldBack = Atomic<Bool>(false)
     private let hasClosures = Atomic<Bool>(false)
     private let readsWhenDown = Atomic<Bool>(false)
-    /// In nanoseconds.
+    /// How long I/O threads have waited for the locks of databases, in nanoseconds.
     private let lockWait = Atomic<Int64>(0)
     private let functionState: Mutex<FunctionIndex>
     private let functionChanges = Atomic<UInt64>(1)
-    /// Which replies may leave.
+    /// The replication and disk progress that decides which replies may be sent.
     package let effects = EffectProgress()
     /// The messages of Pub/Sub to and from other nodes.
     package let messages = MessageRelay()
@@ -98,7 +98,8 @@ package final class ServingState: Sendable {
         if isOtherPreview { readers.whenAllHaveRefreshed {} }
     }
 
-    /// Only a planted bug calls this.
+    /// Publishes a routing that ignores paused slots. This is a deliberate bug for the simulator to
+    /// find.
     private func dropPauses(of view: ClusterView) {
         var state = view.state
         state.pausedSlots = OrderedTable()
@@ -108,7 +109,7 @@ package final class ServingState: Sendable {
         publish(open.holding(SlotSet(), claiming: routing.claimed))
     }
 
-    /// - Returns: The generation of this routing.
+    /// Makes `routing` the current one, and returns its new ``routingGeneration``.
     @discardableResult
     private func publish(_ routing: RoutingSnapshot) -> UInt64 {
         routingState.withLock { $0 = routing }
@@ -142,7 +143,7 @@ package final class ServingState: Sendable {
         }
     }
 
-    /// Sets the slots that this node, as a migration's target, is asking the log for. Their
+    /// Sets the slots that this node, as a migration's target, is about to take over. Their
     /// commands wait until the next call, or until this node owns the slots. Otherwise source and
     /// target would redirect clients to each other.
     package func claim(_ slots: SlotSet) {
@@ -222,8 +223,8 @@ package final class ServingState: Sendable {
     }
 }
 
-/// Until when a node serves its slots. Without a lease it may expect one, or its successor: then
-/// commands wait and are not refused.
+/// Until when a node may serve its slots, and until when commands wait instead of being refused
+/// because a new lease or a new primary is expected.
 package struct ServingTerm: Hashable, Sendable {
     /// The end of the lease: zero without a lease, and in the past if the lease has lapsed.
     package let leaseDeadline: Instant

@@ -13,7 +13,7 @@ package final class SlowScript: Sendable {
     }
 
     package let isFunction: Bool
-    /// The request, shortened.
+    /// The arguments of the request that started the script, truncated for display.
     package let command: [[UInt8]]
     /// The request and its client for the command log, without times.
     package let logged: LoggedCommand?
@@ -60,9 +60,10 @@ package final class SlowScripts: Sendable {
         var scripts: [SlowScript] = []
         /// The probes of the watchdog that have no answer yet.
         var probes: [WatchedThread: @Sendable () -> Void] = [:]
-        /// How many steps of other threads, which may lock partitions, are in progress.
+        /// How many steps are in progress. A step is background work that may lock any partition.
         var stepCount = 0
-        /// No step begins before this time, because a script was undone for a step and runs again.
+        /// No background work may lock partitions before this time, so that an undone script can
+        /// rerun.
         var reservedUntil = Instant.zero
 
         func isStalling(at now: Instant) -> Bool {
@@ -70,14 +71,13 @@ package final class SlowScripts: Sendable {
         }
     }
 
-    /// How long a script runs before other threads stop beginning steps that may need its
-    /// partition.
+    /// After a script has run this long, background work that may need its locks is postponed.
     private static let stallTime = Duration.milliseconds(100)
 
     private let state = Mutex(State())
     private let isCandidate = Atomic(false)
 
-    /// In the order in which they became slow.
+    /// The running slow scripts, in the order in which they became slow.
     package var all: [SlowScript] { state.withLock { $0.scripts } }
 
     /// The script that became slow first.
@@ -117,8 +117,8 @@ package final class SlowScripts: Sendable {
 
     // MARK: Threads that must not wait
 
-    /// Begins a step that may lock any partition. No script that can be undone keeps it waiting for
-    /// more than some tenths of a second.
+    /// Begins a step of background work that may lock any partition. A script that can be undone
+    /// blocks the step for at most some tenths of a second.
     ///
     /// - Returns: False while a script stalls the node. Otherwise ``endStep()`` must follow.
     package func beginStep(at now: Instant) -> Bool {
@@ -131,16 +131,17 @@ package final class SlowScripts: Sendable {
 
     package func endStep() { state.withLock { $0.stepCount -= 1 } }
 
-    /// Runs `body` as a step; nil if none may begin.
+    /// Runs `body`, which may lock any partition, unless a slow script could block it. Returns nil
+    /// then.
     package func unlessStalling<Result>(at now: Instant, _ body: () -> Result) -> Result? {
         guard beginStep(at: now) else { return nil }
         defer { endStep() }
         return body()
     }
 
-    /// Whether the script must be undone and run again, because it may be blocking a step that
-    /// began before the script counted as stalling. New steps are then held off for a while, so
-    /// that the next run is not undone too.
+    /// Whether the script must be undone and rerun, because it may be blocking background work that
+    /// began before the script counted as stalling. New background work is then held off for a
+    /// while, so that the rerun is not undone too.
     func givesWay(_ script: SlowScript, at now: Instant) -> Bool {
         guard script.startedAt.duration(to: now) >= Self.stallTime * 2 else { return false }
         return state.withLock { state in
@@ -152,7 +153,7 @@ package final class SlowScripts: Sendable {
 
     // MARK: Failovers
 
-    /// Says whether this node is a replica that the leader waits for, to choose a primary.
+    /// Records whether the leader is waiting for this replica's report to choose a new primary.
     package func noteCandidacy(_ isAsked: Bool) { isCandidate.store(isAsked, ordering: .relaxed) }
 
     /// Whether a script that has run this long must be stopped because it delays a failover. The

@@ -1,7 +1,7 @@
 package import ClusterEngine
 import Synchronization
 
-/// Which topology the threads of the data path use.
+/// Tracks which version of the topology each I/O thread is using.
 ///
 /// A thread refreshes its gate between two batches of commands. So when the topology changes, some
 /// threads still use the former one for a while. Slots that the change takes from this node may be
@@ -12,9 +12,9 @@ package final class TopologyReaders: Sendable {
 
     private struct Reader {
         let id: ID
-        /// Makes the thread refresh its gate soon, even if no client sends commands.
+        /// Makes the thread reload its lease and routing soon, even if no client sends commands.
         let wake: @Sendable () -> Void
-        /// The routing generation that it uses.
+        /// The version of the routing that the thread uses.
         var seen: UInt64 = 0
     }
 
@@ -30,7 +30,7 @@ package final class TopologyReaders: Sendable {
         /// Topologies that a thread may still use, each with its first routing generation.
         var published: [(version: TopologyVersion, generation: UInt64)]
         var caughtUp: @Sendable () -> Void = {}
-        /// Callers that wait until every thread has refreshed its gate.
+        /// Callers that wait until every thread has reloaded its lease and routing.
         var rounds: [Round] = []
         var lastRound = 0
 
@@ -82,8 +82,8 @@ package final class TopologyReaders: Sendable {
 
     // MARK: Rounds
 
-    /// Wakes every thread, and calls `done` when each of them has refreshed its gate after this
-    /// call. From then on no thread executes commands under an earlier routing or lease.
+    /// Wakes every thread, and calls `done` once each has reloaded its lease and routing. From then
+    /// on no thread executes commands under an earlier routing or lease.
     package func whenAllHaveRefreshed(_ done: @escaping @Sendable () -> Void) {
         let isAlone = state.withLock { state in
             guard !state.readers.isEmpty else { return true }
@@ -100,7 +100,7 @@ package final class TopologyReaders: Sendable {
     /// refresh, and passes it to ``acknowledge(by:in:)`` afterwards.
     package var round: Int { state.withLock { $0.lastRound } }
 
-    /// The thread has refreshed its gate since it read the number of this round.
+    /// Records that the thread has reloaded its lease and routing, as request `number` has asked.
     package func acknowledge(by id: ID, in number: Int) {
         let done = state.withLock { state in
             precondition(number <= state.lastRound, "round \(number) has not begun")
@@ -113,7 +113,7 @@ package final class TopologyReaders: Sendable {
         for round in done { round.done() }
     }
 
-    /// From now on the thread uses this routing generation.
+    /// Records that the thread now uses this version of the routing.
     package func saw(_ generation: UInt64, by id: ID) {
         let notify: (@Sendable () -> Void)? = state.withLock { state in
             let before = state.oldest
