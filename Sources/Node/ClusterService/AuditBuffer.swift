@@ -3,10 +3,11 @@ import Synchronization
 
 /// The audit records of this node that have not been committed to the Raft log yet.
 ///
-/// The buffer holds refusals, and changes that have no log entry of their own. Similar refusals are
-/// counted in one record, so that a flood of them takes no more room than a few.
+/// The buffer holds denied requests ("refusals"), and changes that have no log entry of their own.
+/// Similar refusals are counted in one record, so that a flood of them takes no more room than a
+/// few.
 package final class AuditBuffer: Sendable {
-    /// Lets ``reportLimit`` records through in each period.
+    /// A rate limiter that admits at most ``reportLimit`` records per period.
     private struct ReportQuota {
         /// The length of a period, in milliseconds.
         private let length: Int64
@@ -27,7 +28,8 @@ package final class AuditBuffer: Sendable {
         }
     }
 
-    /// A group of refusals with its own limits on buffered records and on reports to the observer.
+    /// A group of denied requests. Each group has its own limits on the records that it buffers,
+    /// and on those that it passes to the observer.
     private struct Refusals {
         private var records: [AuditRecord] = []
         /// One record that counts the refusals that were dropped because `records` was full.
@@ -37,7 +39,8 @@ package final class AuditBuffer: Sendable {
         var isEmpty: Bool { records.isEmpty }
         var all: [AuditRecord] { others.map { [$0] + records } ?? records }
 
-        /// - Returns: Whether the observer gets the refusal.
+        /// Buffers a denied request. Returns whether to pass it to the observer too, which is false
+        /// above the rate limit.
         mutating func add(_ refusal: AuditRecord) -> Bool {
             count(refusal)
             return quota.admits(refusal)
@@ -75,7 +78,8 @@ package final class AuditBuffer: Sendable {
         var eventQuota = ReportQuota(per: .seconds(60))
         var observer: (@Sendable (AuditRecord) -> Void)?
 
-        /// - Returns: Whether the observer gets the change.
+        /// Buffers a change. Returns whether to pass it to the observer too, which is false for a
+        /// `FLUSHALL` or `FLUSHDB` above the rate limit.
         mutating func add(change: AuditRecord) -> Bool {
             var record = change
             if change.flush != nil { record.flush?.isAnnounced = eventQuota.admits(change) }
@@ -87,9 +91,10 @@ package final class AuditBuffer: Sendable {
             return change.flush == nil || flushQuota.admits(change)
         }
 
-        /// The position of the flush with the fewest keys, among those not announced as events. A
-        /// full buffer drops this flush instead of the oldest one, because when a client flushes in
-        /// a loop, its first flush is the one that removed the important keys.
+        /// The index of the `FLUSHALL` or `FLUSHDB` record that removed the fewest keys, among
+        /// those not announced as events. A full buffer drops this record instead of the oldest
+        /// one, because when a client flushes in a loop, its first flush is the one that removed
+        /// the important keys.
         private var leastFlush: Int? {
             changes.indices.filter { changes[$0].flush?.isAnnounced == false }
                 .min { changes[$0].flush?.keyCount ?? 0 < changes[$1].flush?.keyCount ?? 0 }

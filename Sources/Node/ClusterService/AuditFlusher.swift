@@ -40,7 +40,7 @@ package struct AuditFlusher: Sendable {
         return true
     }
 
-    /// - Returns: Whether the log has the records.
+    /// Commits a batch of audit records to the Raft log, and returns whether that succeeded.
     private func flush(_ batch: [AuditRecord]) async -> Bool {
         let view = service.view
         guard view.isStable, view.leader != nil else { return false }

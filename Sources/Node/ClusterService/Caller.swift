@@ -34,8 +34,8 @@ package struct Caller: Sendable {
 }
 
 extension Principal {
-    /// The one rule for who sees key names, key patterns and arguments over HTTP. Only the role
-    /// counts there. The user's ACL rules apply to the Redis port alone, because a token may be
+    /// Whether this principal may see key names, key patterns and command arguments over HTTP. Only
+    /// the role decides. The user's ACL rules apply to the Redis port alone, because a token may be
     /// restricted to a lower role than its user has.
     package var mayReadKeys: Bool { role == .admin }
 }

@@ -3,11 +3,12 @@
 import ClusterEngine
 package import EmberCluster
 
-/// A change that is complete when its entry is applied. For longer ones see ``JobSubmission``.
+/// A change to the cluster that takes a single Raft log entry. For changes with several steps, see
+/// ``JobSubmission``.
 package enum ChangeRequest: Sendable {
     case configure(SettingsChange)
-    /// Pauses or resumes something that the leader does by itself. A pause replaces another one of
-    /// its scope.
+    /// Pauses or resumes one of the leader's automatic activities. A new pause replaces an existing
+    /// pause with the same scope.
     case automate(AutomationChange)
     /// Sets the zone of a node, whether it should become a primary, and whether it is leaving.
     case describeNode(NodeID, NodeDescription)
@@ -78,7 +79,8 @@ extension ClusterService {
             guard setting.isResettable else { continue }
             wanted[setting] = wanted[setting] ?? defaults[setting]
         }
-        // Some settings and parameters need an admin. An operator may send them back as they are.
+        // Only an admin may change some settings and parameters. Ignore those that are unchanged,
+        // so that an operator can read all settings, edit others, and send the whole document back.
         for setting in ClusterSetting.all where setting.role > .operator {
             if wanted[setting] == present[setting] { wanted[setting] = nil }
         }
@@ -90,9 +92,9 @@ extension ClusterService {
         return try change(.configure(wanted))
     }
 
-    /// Records that an operator has acknowledged a failover, or a skipped one. After that, the
-    /// shard's failovers up to this one no longer block new ones. The result is false if the log
-    /// has no such failover.
+    /// Records that an operator has acknowledged a failover, or a skipped one. Too many failovers
+    /// of a shard block further automatic ones, and those up to this one no longer count toward
+    /// that limit. The result is false if the log has no such failover.
     package func acknowledgeFailover(_ id: JobID) async throws(ClusterError) -> PlannedChange<Bool>
     {
         guard let record = try await stableState().failoverRevision(of: id) else {

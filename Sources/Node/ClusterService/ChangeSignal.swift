@@ -15,7 +15,7 @@ package final class ChangeSignal: Sendable {
     /// change is missed.
     package var generation: UInt64 { changes.load(ordering: .acquiring) }
 
-    /// Counts a change. ``resumeAll()`` must follow.
+    /// Increments the counter without waking the waiters. Call ``resumeAll()`` afterwards.
     func advance() { changes.wrappingAdd(1, ordering: .releasing) }
 
     /// Announces that there will be no more changes, and wakes all waiters.
@@ -24,7 +24,7 @@ package final class ChangeSignal: Sendable {
         resumeAll()
     }
 
-    /// Waits for a change after `generation`.
+    /// Waits until the change counter has moved past the value `generation`.
     ///
     /// - Returns: False if there will be none: the task is cancelled, or the node stops.
     package func wait(after generation: UInt64) async -> Bool {

@@ -10,7 +10,7 @@ import Synchronization
 /// The options that a client may attach to any change: a dry run, a precondition, an idempotency
 /// key, and the risks that it accepts.
 package struct ChangeTerms: Sendable {
-    /// Finds the object that is changed. A condition is about its revision.
+    /// Returns the object that the request changes. A precondition checks that object's revision.
     let subject: @Sendable () throws -> Precondition.Subject
     /// Plan the change, and do not make it.
     package var isDryRun = false
@@ -20,13 +20,15 @@ package struct ChangeTerms: Sendable {
     /// The idempotency key, of 1 to 64 printable characters. The change is made only once, however
     /// often it is requested with this key.
     package var key: IdempotencyKey?
-    /// The risk that the client accepts: some of ``Blocker/Code/overrides``.
+    /// The kinds of risk that the client accepts, so that they do not block the change. A subset of
+    /// ``Blocker/Code/overrides``.
     package var overrides: Set<Blocker.Code> = []
     /// Whether the request needs a Raft leader. If false, the idempotency key and the condition are
     /// checked against the last state that this node knows.
     package var needsLeader = true
 
-    /// - Parameter subject: Evaluated only for a dry run or a condition, and not for a repeat.
+    /// - Parameter subject: The object that the request changes. It is evaluated only for a dry run
+    ///   or a precondition, and not for a retried request.
     package init(of subject: @autoclosure @escaping @Sendable () throws -> Precondition.Subject) {
         self.subject = subject
     }
@@ -34,12 +36,13 @@ package struct ChangeTerms: Sendable {
 
 /// The answer to a request that may be a dry run.
 package enum RequestOutcome<Value> {
-    /// A dry run: what the request would do in that state.
+    /// The result of a dry run: what the request would do, and the cluster state it was planned on.
     case planned(ChangePlan, on: Reading)
     case done(Value)
 }
 
-/// One run of a use case under a client's terms.
+/// The state of one client request while it runs: its idempotency key, its precondition, and
+/// whether it is a dry run or a retry.
 final class ChangeContext: Sendable {
     let key: IdempotencyKey?
     let condition: Precondition?
@@ -48,10 +51,11 @@ final class ChangeContext: Sendable {
     let dryRun: Reading?
     /// The result of an earlier request with the same idempotency key.
     let receipt: Receipt?
-    /// Whether a job has this idempotency key although no receipt does. In that case the request
-    /// may only ask for the same job again.
+    /// Whether an existing job has this idempotency key, although the stored result (the receipt)
+    /// of the request that created it is gone. The request may then only ask for the same job
+    /// again.
     let repeatsJob: Bool
-    /// Whether the log has the request's first entry.
+    /// Whether the request's first Raft log entry has been committed.
     let hasCommitted = Mutex(false)
 
     init(
@@ -81,9 +85,9 @@ final class ChangeContext: Sendable {
 }
 
 extension ClusterService {
-    /// Runs a use case under the client's terms, and plans or commits its change. For a retried
-    /// request, the use case runs again with the ``receipt`` of the first attempt, and nothing is
-    /// committed.
+    /// Runs a request with the client's options (dry run, precondition, idempotency key), and
+    /// either plans or commits its change. For a retried request, `useCase` runs again with the
+    /// ``receipt`` of the first attempt, and nothing is committed.
     ///
     /// - Parameter useCase: Gets the service for this request. The result of its change is the
     ///   adapter's reply, which may be a refusal too.
@@ -108,7 +112,8 @@ extension ClusterService {
                 // There is nothing to commit, but the request may still be refused.
                 _ = try await change.commit().get()
             }
-            // The client sends this revision as its condition.
+            // Report the object's revision, so that the client can send it as the precondition of
+            // the real request.
             if !subject.isInTopology {
                 plan.revision = (try? reading.view.state.revision(of: subject)) ?? 0
             }
@@ -150,7 +155,8 @@ extension ClusterService {
         let view = reading.view
         let dryRun = terms.isDryRun ? reading : nil
         if let first = try view.state.repeatContext(for: terms.key, dryRun: dryRun) { return first }
-        // A job can outlive its receipt. The condition was checked when the job was created.
+        // A job can be kept longer than the stored result (receipt) of its request, so this is
+        // still a retry. The precondition was checked when the job was created.
         if let key = terms.key, view.state.jobs.contains(where: { $0.idempotencyKey == key.text }) {
             return ChangeContext(key: key, dryRun: dryRun, repeatsJob: true)
         }
@@ -159,10 +165,10 @@ extension ClusterService {
             overrides: terms.overrides, dryRun: dryRun)
     }
 
-    /// The state against which the terms are checked. It is read linearizably, because a lagging
-    /// node could accept an old revision or miss an idempotency key. A node that is joining another
-    /// cluster accepts only the cancellation of that join, so such a request must not wait for the
-    /// join to end.
+    /// Returns the state against which the precondition and the idempotency key are checked. It is
+    /// read linearizably, because a lagging node could accept an old revision or miss a key. A node
+    /// that is joining another cluster accepts only the cancellation of that join, so such a
+    /// request must not wait for the join to end.
     private func reading(for terms: ChangeTerms) async throws(ClusterError) -> Reading {
         guard terms.needsLeader else { return localReading }
         let isWithdrawal = view.state.seal != nil && terms.key == nil
@@ -177,17 +183,19 @@ extension ClusterService {
 
     var isDryRun: Bool { context?.dryRun != nil }
 
-    /// The same service without the client's terms, for steps that are safe to make again.
+    /// A copy of the service that ignores the request's idempotency key, precondition and other
+    /// options. Use it for steps that are safe to repeat.
     var unconditional: ClusterService { with(nil) }
 
-    /// The view of the dry run, or else ``planningView()``.
+    /// Returns the cluster state to plan a change on: the one that a dry run has already read, or
+    /// else ``planningView()``.
     func viewToPlanOn() async throws(ClusterError) -> ClusterView {
         if let reading = context?.dryRun { return reading.view }
         return try await planningView()
     }
 
-    /// Commits a command for the caller and under its terms, and waits until this node has applied
-    /// it.
+    /// Commits a command on behalf of the caller, with the request's idempotency key and
+    /// precondition, and waits until this node has applied it.
     ///
     /// - Parameter summary: The text for the audit log; nil to derive it from the command.
     @discardableResult
@@ -217,7 +225,8 @@ extension ClusterService {
 }
 
 extension ClusterState {
-    /// The context of a request that repeats an earlier one; nil if the key has no receipt.
+    /// Returns the context for a retry of an earlier request; nil if no result is stored under the
+    /// idempotency key.
     ///
     /// - Throws: ``ClusterError/idempotencyKeyReused(_:)`` if another request had the key.
     fileprivate func repeatContext(
@@ -228,17 +237,19 @@ extension ClusterState {
         return ChangeContext(key: key, dryRun: dryRun, receipt: receipt)
     }
 
-    /// Checks the client's condition, and returns the one that the log must check again.
+    /// Checks that the subject has one of the `expected` revisions. Returns the precondition to
+    /// attach to the Raft log entry, which is checked again when the entry is applied.
     fileprivate func condition(
         on subject: Precondition.Subject, _ expected: [Revision]?
     ) throws(ClusterError) -> Precondition? {
         guard let expected else { return nil }
-        // A node that the planner has removed has no revision, but an operator can still remove it.
+        // A node that the autopilot has removed has no revision of its own, but an operator can
+        // still remove it for good. Check the topology's revision instead.
         if case .node(let node) = subject, tombstones[node]?.mayReturn == true {
             return try condition(on: .topology, expected)
         }
         let actual = try revision(of: subject)
-        // Only what does not exist has the revision 0.
+        // An empty list accepts any revision, provided that the object exists (revision above 0).
         if expected.isEmpty, actual > 0 { return nil }
         guard expected.contains(actual) else {
             if subject.isInTopology, expected.contains(revision) {

@@ -7,7 +7,7 @@ package import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// The records that the log has kept, in no order.
+    /// Returns the audit records in the replicated cluster state, in no particular order.
     package func auditRecords(in view: ClusterView) -> [AuditRecord] {
         view.state.audit.changes.elements + view.state.audit.refusals.elements
     }
@@ -28,8 +28,9 @@ extension ClusterService {
     /// that removed no keys is not recorded, so that repeated flushes do not push out the one that
     /// mattered.
     ///
-    /// - Parameter markTime: The time of the mark written to the replication stream just before the
-    ///   flush. The record gets this time, so that a restore to it brings the flushed keys back.
+    /// - Parameter markTime: The time of the timestamp marker written to the replication stream
+    ///   just before the flush. The record gets this time, so that a restore to it brings the
+    ///   flushed keys back.
     package func recordFlush(of keyCount: Int, in database: Database? = nil, at markTime: Int64?) {
         let view = view
         guard keyCount > 0, !caller.isNode, let shard = view.state.nodes[view.selfID]?.shard else {

@@ -9,7 +9,7 @@ import Keyspace
 import RaftConsensus
 
 extension ClusterService {
-    /// A replica that needs longer to reach its primary's offset does not count as caught up.
+    /// How long a replica may take to reach its primary's offset before it sends a backup.
     private static let catchUpTimeout = Duration.seconds(2)
 
     /// The node that should send the shard's keys: this one if it can, else a replica that is in
@@ -32,11 +32,12 @@ extension ClusterService {
         return node
     }
 
-    /// Prepares a stream of this node's keys, and records that in the audit.
+    /// Prepares a backup stream of this node's keys, and records that in the audit log.
     ///
     /// - Parameters:
     ///   - slots: Nil for all slots of the shard.
-    ///   - openRevision: Asks for this shard's half of an open slot.
+    ///   - openRevision: Set to request this shard's keys of a slot that is being moved key by key
+    ///     with `CLUSTER SETSLOT`.
     /// - Throws: ``ClusterError/notReady(_:)`` if this node cannot confirm the slots now, and
     ///   what ``linearizableView()`` and `SlotClaim.init` throw.
     package func exportKeys(
@@ -131,7 +132,8 @@ extension ClusterService {
 }
 
 extension ClusterState {
-    /// The reason to refuse a copy of these slots; nil if none of them is closed to all commands.
+    /// The reason why these slots cannot be copied now: an operation, such as a restore, has closed
+    /// some of them to all client commands. Nil if none is closed.
     package func refusal(ofCopying slots: SlotSet) -> String? {
         closures(of: slots).first { $0.mode == .all }.map {
             """

@@ -5,13 +5,14 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// Opens those of the slots that an ended operation has left closed.
+    /// Lets clients use the given slots again, where an operation that has ended (such as a failed
+    /// restore) has left them closed.
     ///
     /// The commit throws ``ClusterError/conflictingJob(_:)`` if a running operation has closed one.
     package func reopenSlots(_ wanted: SlotSet) async throws(ClusterError) -> PlannedChange<Void> {
         try authorize(.admin)
         let state = try await viewToPlanOn().state
-        // The audit names the slots that were closed, and not all that the request allows.
+        // The audit log should list only the slots that were closed, not all the requested ones.
         let slots = wanted.intersection(state.closedSlots)
         let change = ClosureChange(.reopen(slots, seen: state.revision))
         let command = ClusterCommand.changeClosure(change)
@@ -61,8 +62,8 @@ extension ClusterState {
         }
     }
 
-    /// The blockers of a job that reads or writes these slots: one for each closure that it must
-    /// wait for.
+    /// Returns the blockers of a job that reads or writes these slots: one for each operation that
+    /// has closed some of them to that kind of access.
     func blockers(ofClosed wanted: SlotSet, isWrite: Bool) -> [JobBlocker] {
         closures(of: wanted).filter { $0.refuses(isWrite: isWrite) }.map { closure in
             let closed = closure.slots.intersection(wanted)

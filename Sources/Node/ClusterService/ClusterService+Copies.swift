@@ -53,8 +53,8 @@ extension ClusterService {
         _ = await control.published.view(by: deadline(.seconds(10))) {
             $0.state.jobs[id]?.status != .running
         }
-        // Fence the import, because its node may be slow or down, and the primaries may still have
-        // its requests queued.
+        // Make the primaries reject further requests of the import, because its node may be slow or
+        // down, and the primaries may still have its requests queued.
         guard view.state.jobs[id]?.importRequest != nil else { return }
         await imports.fence(importRoutes(view.state))
     }
@@ -70,7 +70,8 @@ extension ClusterService {
         imports.begin(job, credentials, reportingTo: acting(for: .node))
     }
 
-    /// Commits an entry of a `CopyControl`, and returns when this node has applied it.
+    /// Commits a command on behalf of a running import or export (`CopyControl`), and returns when
+    /// this node has applied it.
     package func record(_ command: ClusterCommand) async throws(ClusterError) {
         try await commit(command)
     }

@@ -40,7 +40,7 @@ extension ClusterService {
         }
     }
 
-    /// The plan of ``startDrain(of:createdBy:idempotencyKey:)``.
+    /// Returns what ``startDrain(of:createdBy:idempotencyKey:)`` would do, for a dry run.
     package func planDrain(
         of node: NodeID, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
@@ -86,12 +86,12 @@ extension ClusterView {
                     """)
         }
         let preview = FailoverPreview(shard, mode: .graceful, in: self)
-        // Without its primary, the slots of a shard cannot move either.
+        // If no replica can take over, migrate the slots instead. That needs a live primary.
         let canMove = preview.isPrimaryPresent && preview.blocker(of: .graceful) != nil
         guard shard.replicas.isEmpty || canMove else {
             return .handOver(FailoverRequest(shard: shard.id, mode: .graceful))
         }
-        // The other shards keep what they have.
+        // Plan a rebalance without this shard, and keep only the moves that start from it.
         let untouched = absentShards.union(state.emptiedShards).union(state.provisionalShards)
         let moves = state.balancingPlan(excluding: [shard.id], leaving: untouched)
             .moves.filter { $0.source == shard.id }
@@ -131,8 +131,8 @@ extension ClusterState {
         return Set(emptied)
     }
 
-    /// Whether the job takes, or has taken, all slots from the node: it has the key of the request,
-    /// or it still runs.
+    /// Whether the job drains the node and can serve as the answer to this request, because it has
+    /// the request's idempotency key or is still running.
     fileprivate func drains(_ node: ClusterNode, by job: Job, _ idempotencyKey: String?) -> Bool {
         let isRepeated = idempotencyKey != nil && job.idempotencyKey == idempotencyKey
         switch job.kind {

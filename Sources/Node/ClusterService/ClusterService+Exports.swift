@@ -2,7 +2,8 @@ import ClusterEngine
 package import EmberCluster
 package import KeyImport
 
-/// An export that a client asks for. Unlike its ``ExportRequest``, it never enters the log.
+/// A client's request to export the keys to another server. Unlike the ``ExportRequest`` in it, it
+/// is never stored in the Raft log.
 package struct ExportSubmission: Sendable {
     let host: String
     let port: UInt16
@@ -18,7 +19,8 @@ package struct ExportSubmission: Sendable {
 }
 
 extension ClusterService {
-    /// The change that starts an export on this node. Both it and its plan contact the target.
+    /// Prepares the start of an export on this node. Both the dry run and the real start contact
+    /// the target server.
     func export(
         _ submission: ExportSubmission, createdBy author: String, idempotencyKey key: String?
     ) throws(ClusterError) -> PlannedChange<Job> {
@@ -80,7 +82,8 @@ extension ClusterService {
 }
 
 extension ExportRequest: ServedCopy {
-    /// An export needs its credentials again to begin.
+    /// Starts the export if the first request did not get that far. The credentials are not in the
+    /// Raft log, so they are taken from the retried request.
     func resume(_ job: Job, for request: Request, by service: ClusterService) throws {
         if case .keyExport(let repeated) = try request() {
             service.begin(job, repeated.credentials)

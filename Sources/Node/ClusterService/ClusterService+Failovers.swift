@@ -25,7 +25,7 @@ extension ClusterService {
             .failover(request), for: purpose, createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
-    /// The plan of ``startFailover(_:createdBy:idempotencyKey:)``.
+    /// Returns what ``startFailover(_:createdBy:idempotencyKey:)`` would do, for a dry run.
     ///
     /// - Parameter isStopping: Whether the primary stops in any case. Then a replica under
     ///   maintenance is better than none.
@@ -37,7 +37,8 @@ extension ClusterService {
             throw .unknownShard(request.shard)
         }
         if let node = request.successor, view.state.nodes[node] == nil { throw .unknownNode(node) }
-        // A repeated request has the answer of the first one.
+        // A retry gets the same answer as the first request, so it skips the check of the
+        // successor.
         let isRepeated = view.state.jobs.contains {
             $0.kind == .failover(request)
                 && (!$0.status.isEnded
@@ -105,7 +106,7 @@ extension Shard {
 
 /// The outcome of the handover of a node that is about to stop.
 package enum Handover: Hashable, Sendable {
-    /// The node is no primary, or nobody else has the shard's data.
+    /// No handover is needed: the node is not a primary, or no other node has the shard's data.
     case notNeeded
     /// The handover has succeeded, and the given node is the new primary.
     case done(NodeID)
@@ -149,7 +150,8 @@ extension ClusterService {
             view.ownShard.map { view.hasSuccessor(of: $0) } ?? true
         }
         while now() < end {
-            // The status of the links may be a tick old.
+            // Check again after 200 ms, because the status of the replication links is only
+            // refreshed periodically.
             let next = deadline(.milliseconds(200))
             let view = await control.published.view(by: next, satisfying: hasSuccessor)
             if hasSuccessor(view) || now() < next { return }
@@ -158,7 +160,8 @@ extension ClusterService {
         }
     }
 
-    /// - Returns: Why this attempt has failed; nil if it has not.
+    /// Makes one attempt to hand the shard over to a replica. Returns the error if the failover has
+    /// failed, and nil otherwise.
     private func handOver(
         _ shard: ShardID, until deadline: Instant
     ) async throws(ClusterError) -> ClusterError? {
@@ -168,7 +171,8 @@ extension ClusterService {
             request, in: self.view, isStopping: true,
             createdBy: "\(Job.shutdownPrefix)\(self.view.selfID)", idempotencyKey: nil)
         let view = await control.published.view(by: deadline) { view in
-            // A replica that stalls for a moment is suspect, and may still take over.
+            // Stop waiting if this node is no longer the primary, or no successor is left. A
+            // suspect replica still counts, because it may only have stalled for a moment.
             view.ownShard.map { !view.hasSuccessor(of: $0, atWorst: .suspect) } ?? true
                 || view.state.jobs[job.id]?.status.isEnded ?? true
         }
@@ -185,7 +189,8 @@ extension ClusterView {
         return shard
     }
 
-    /// Whether a replica is there that has all data and may take over.
+    /// Whether the shard has an in-sync replica that may be promoted, and whose health is no worse
+    /// than `worst`.
     fileprivate func hasSuccessor(of shard: Shard, atWorst worst: MemberHealth = .alive) -> Bool {
         shard.replicas.contains {
             isInSync($0, in: shard) && health(of: $0) <= worst

@@ -73,8 +73,8 @@ package struct KeyRates: Equatable, Sendable {
 }
 
 extension ClusterService {
-    /// How long a measurement waits for the partitions, at its start and at its end. Both waits
-    /// together are shorter than the timeout of the question.
+    /// How long a measurement waits for the store's locks, at its start and at its end. Both waits
+    /// together are shorter than the timeout of the node that asks for the measurement.
     private static let samplerTimeout = Duration.milliseconds(1_400)
 
     /// Samples the commands of all members for a while. The result has the names of keys; see
@@ -115,7 +115,8 @@ extension ClusterService {
             (isAdmitted: store.beginSampling(id, in: database, by: order), at: now())
         }
         if begun?.isAdmitted == true { await control.sleep(for: window) }
-        // The end is queued behind the start, so it also removes a sampler that begins too late.
+        // Stop the sampler even if its start has timed out. The stop is queued behind the start, so
+        // a sampler that starts late is still removed.
         let timeout = begun == nil ? .zero : Self.samplerTimeout
         let hot = await keys.perform(within: timeout, isShort: true) {
             store.endSampling(id, limit: KeyRates.keyLimit)

@@ -3,7 +3,8 @@ package import EmberCluster
 package import KeyImport
 import RDBFormat
 
-/// An import that a client asks for. Unlike its ``ImportRequest``, it never enters the log.
+/// A client's request to import keys. Unlike its ``ImportRequest``, it is never stored in the Raft
+/// log.
 package struct ImportSubmission: Sendable {
     let source: ImportRequest.Source
     let credentials: ImportCredentials
@@ -18,7 +19,7 @@ package struct ImportSubmission: Sendable {
     package var slotPersistentByteCounts: SlotWeights?
     /// Whether a cache that has no other keys may evict some of the imported keys.
     package var allowsEviction = false
-    /// See ``ImportRequest/closesSlots``.
+    /// Whether clients are refused in the slots of an upload until it has succeeded.
     package var closesSlots = false
     /// For a dry run: the change that the client will make before it starts the import.
     package var settings: SettingsChange?
@@ -42,7 +43,7 @@ package struct ImportSubmission: Sendable {
 }
 
 extension ClusterService {
-    /// Starts a job of this node that takes over the keys of a source.
+    /// Starts an import job on this node, which copies the keys of a source into the cluster.
     ///
     /// - Throws: ``ClusterError/conflictingJob(_:)`` while another import or an export runs.
     func startImport(
@@ -79,7 +80,8 @@ extension ClusterService {
         return job
     }
 
-    /// The plan of ``startImport(_:createdBy:idempotencyKey:)``. It contacts the source.
+    /// Returns what ``startImport(_:createdBy:idempotencyKey:)`` would do, for a dry run. It
+    /// contacts the source.
     func planImport(
         _ submission: ImportSubmission, idempotencyKey: String?
     ) async throws(ClusterError) -> ChangePlan {
@@ -100,7 +102,8 @@ extension ClusterService {
         let settings = try settings(for: submission, in: view.state)
         var terms = submission.terms(from: view.state.settings, to: settings)
         if request.takesOverSlots(in: view.state) {
-            // The keys of the cluster are those of the import that this one continues.
+            // This import continues an earlier one, so the keys already in the cluster came from
+            // that import.
             terms.isRepeat = true
             terms.otherSlots = SlotSet()
             terms.memory = try await weighSlots(.memory)
@@ -123,7 +126,8 @@ extension ClusterService {
         return plan
     }
 
-    /// The settings that hold when the import begins, after the client's earlier steps.
+    /// Returns the settings that will apply when the import begins. They include a change of
+    /// settings that the client plans to make first.
     func settings(
         for submission: ImportSubmission, in state: ClusterState
     ) throws(ClusterError) -> ClusterSettings {
@@ -160,7 +164,7 @@ extension ClusterService {
 }
 
 extension ClusterState {
-    /// The job of an earlier request with this key, which may have come to another node.
+    /// Returns the job that an earlier request with this idempotency key has created, on any node.
     fileprivate func job(repeating request: ImportRequest, _ idempotencyKey: String?) -> Job? {
         guard let idempotencyKey else { return nil }
         return jobs.first { job in
@@ -191,7 +195,8 @@ extension ChangePlan.ImportBlocker {
 }
 
 extension ImportRequest: ServedCopy {
-    /// An import needs its credentials again to begin.
+    /// Starts the import if the first request did not get that far. The credentials are not in the
+    /// Raft log, so they are taken from the retried request.
     func resume(_ job: Job, for request: Request, by service: ClusterService) throws {
         if case .keyImport(let repeated) = try request() {
             service.begin(job, repeated.credentials)

@@ -6,7 +6,7 @@ extension ClusterService {
     /// the same idempotency key, that job is returned.
     ///
     /// - Parameters:
-    ///   - createdBy: Who asks, for the record.
+    ///   - createdBy: The name of the requester, which is stored in the job.
     ///   - idempotencyKey: 1–64 printable characters, or nil.
     package func startJoin(
         _ target: JoinTarget, createdBy: String, idempotencyKey: String?
@@ -14,8 +14,8 @@ extension ClusterService {
         try await start(.join(target), createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
-    /// Prepares a join that a client has requested. It is reviewed only if it adds a replica,
-    /// because no other join can be risky or contradict the spec.
+    /// Prepares a join that a client has requested. Its risks are checked only if it adds a
+    /// replica, because no other join can be risky or contradict the spec.
     func join(
         _ target: JoinTarget, createdBy author: String, idempotencyKey key: String?
     ) -> PlannedChange<Job> {
@@ -41,7 +41,8 @@ extension ClusterService {
     static func busConflict(
         of target: JoinTarget, idempotencyKey key: String?, in state: ClusterState
     ) -> ClusterError? {
-        // A retry gets its first answer. The member may be the node that the first request added.
+        // Do not refuse a retry: the member at that address may be the node that the first request
+        // added.
         if let key, state.jobs.contains(where: { $0.idempotencyKey == key }) { return nil }
         guard !target.takesOverAddress, state.member(at: target) == nil,
             let holder = state.nodes.first(where: { $0.address.bus == target.bus })
@@ -76,7 +77,8 @@ extension ClusterService {
         }
     }
 
-    /// The manifest for an even split of the slots.
+    /// Builds the bootstrap manifest (the description of a new cluster) that groups these nodes
+    /// into shards and splits the slots evenly.
     ///
     /// - Parameter replicasPerShard: If nil, there are no replicas in the keyspace `slots`, and all
     ///   nodes but one are replicas in the keyspace `databases`.
@@ -105,7 +107,8 @@ extension ClusterService {
             nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec, keyspace: keyspace)
     }
 
-    /// Whether the node is no member, and does not answer a request for its report.
+    /// Whether the node that should join is unreachable: it is not a member yet, and does not
+    /// answer a probe.
     func isSilent(_ target: JoinTarget, in view: ClusterView) async -> Bool {
         guard view.state.member(at: target) == nil else { return false }
         return await reports(of: [target.address]).contains(nil)
@@ -128,8 +131,8 @@ extension ClusterService {
         return job
     }
 
-    /// Cancels a job. Completed steps stay: a node that has joined can be removed separately.
-    /// The job of an open slot goes on until its keys are back at the source.
+    /// Cancels a job. Completed steps stay: a node that has joined can be removed separately. A
+    /// key-by-key migration (`CLUSTER SETSLOT`) goes on until its keys are back at the source.
     ///
     /// - Throws: ``ClusterError/jobEnded(_:)`` when the job has already ended in another way.
     package func cancelJob(_ text: String) async throws(ClusterError) -> PlannedChange<Job> {
@@ -157,7 +160,7 @@ extension ClusterService {
         return job
     }
 
-    /// An entry that changes a job. Its result is that job.
+    /// Prepares a change that commits `command` and then returns the updated job.
     func entry(_ command: ClusterCommand, about id: JobID) -> PlannedChange<Job> {
         entry(command).then { _ throws(ClusterError) in try job(id.description) }
     }
@@ -245,7 +248,8 @@ extension ClusterService {
 }
 
 extension ClusterState {
-    /// The job itself, or the bootstrap of the same nodes, in whatever order they are named.
+    /// Finds this job in the state. If it is a bootstrap and is missing, finds another bootstrap of
+    /// the same nodes, in any order.
     fileprivate func job(standingFor job: Job) -> Job? {
         if let same = jobs[job.id] { return same }
         guard case .bootstrap(let manifest) = job.kind else { return nil }

@@ -5,7 +5,8 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// The commit throws ``ClusterError/conflictingJob(_:)`` if too many key jobs run.
+    /// Prepares a job that counts, analyzes, deletes or expires the keys that match a pattern. The
+    /// commit throws ``ClusterError/conflictingJob(_:)`` if too many such jobs run.
     func visitKeys(
         _ request: KeyJobRequest, createdBy author: String, idempotencyKey key: String?
     ) -> PlannedChange<Job> {
@@ -82,7 +83,7 @@ extension ChangePlan {
     /// The keys that a key job would match.
     package struct Matches: Hashable, Sendable {
         package let found: KeyJobPreview
-        /// The slots of the job that have an owner.
+        /// The number of the job's slots that have an owner.
         package let slotCount: Int
         package let database: Database?
     }

@@ -71,7 +71,7 @@ package struct KeyPage: Equatable, Sendable {
     package var keys: [ListedKey]
     /// The position of the next key; nil when the scan is complete.
     package var cursor: ScanCursor?
-    /// The rest of the page's budget.
+    /// How much more work the scan may do for this page.
     package var budget: KeyScan.Budget
 
     package init(keys: [ListedKey] = [], cursor: ScanCursor?, budget: KeyScan.Budget) {
@@ -144,7 +144,8 @@ extension ClusterService {
                 throw refusal
             }
             guard let node = state.primary(at: cursor) else {
-                // An old view must not make the scan skip a slot that has an owner by now.
+                // Skip a slot without an owner only if the cluster state is up to date, because the
+                // slot may have been assigned in the meantime.
                 if isViewCurrent {
                     page.cursor = filter.start(after: cursor.slot) { state.primary(of: $0) != nil }
                 } else {
@@ -208,12 +209,12 @@ extension ClusterError {
         .notReady("the node is busy running a slow script")
     }
 
-    /// A read of the store has given up; see ``SlotKeys/unlessStalled(_:)``.
+    /// The error for a read of the store that has given up waiting for a slow command or script.
     static var slowCommand: ClusterError {
         .notReady("the node is busy running a slow command or script")
     }
 
-    /// The matcher has given up on the pattern of a scan.
+    /// The error for a scan whose pattern takes too long to match.
     package static var slowPattern: ClusterError {
         .invalidArgument(
             pointer: "pattern",

@@ -1,8 +1,8 @@
 package import ClusterEngine
 package import EmberCluster
 
-/// The feature level of the cluster, and which members keep it from rising (see "Versions" in
-/// EmberCluster/DESIGN.md).
+/// The cluster's feature level, which decides the data formats that members may write, and the
+/// members that keep it from rising (see "Versions" in EmberCluster/DESIGN.md).
 package struct LevelStatus: Sendable {
     package let level: FeatureLevel
     /// The highest level that this node's binary knows, if the cluster can still rise.
@@ -12,7 +12,8 @@ package struct LevelStatus: Sendable {
 }
 
 extension ClusterService {
-    /// Asks every member what its binary knows. This takes up to a second when some do not answer.
+    /// Asks every member which feature levels its binary supports. This takes up to a second when
+    /// some do not answer.
     package func levelStatus() async throws(ClusterError) -> LevelStatus {
         let view = await stableView()
         guard view.remembered == nil else { throw .noLeader }
@@ -23,8 +24,8 @@ extension ClusterService {
             level: level, next: next, heldBackBy: next.map(survey.membersBelow) ?? [])
     }
 
-    /// Raises the cluster to the level with this number. From then on no member can
-    /// return to a binary that does not know it.
+    /// Raises the cluster's feature level to `number`. Afterwards no member can be downgraded to a
+    /// binary that does not support that level.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` with a blocker for each member that holds it back.
     ///   ``ClusterError/invalidArgument(pointer:message:)`` for a level that this node does not

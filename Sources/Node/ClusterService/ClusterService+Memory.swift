@@ -39,8 +39,9 @@ extension ClusterService {
 }
 
 extension ClusterService {
-    /// Warns of each target that would evict keys, or whose disk may be too small. The disk blocks
-    /// nothing, because the sizes are estimates, and the target checks its disk before each batch.
+    /// Adds a warning for each target shard that would evict keys, or whose disk may be too small.
+    /// A small disk is not a blocker, because the sizes are estimates, and the target checks its
+    /// disk before each batch.
     func warnOfShortages(
         for migration: MigrationPlan, in view: ClusterView, into plan: inout ChangePlan
     ) async {

@@ -31,8 +31,8 @@ extension ClusterService {
         try await commit(.steerMigration(id, change))
     }
 
-    /// The plan of ``startMigration(_:for:createdBy:idempotencyKey:expecting:)``. It asks the
-    /// primaries whether the keys fit.
+    /// Returns what ``startMigration(_:for:createdBy:idempotencyKey:expecting:)`` would do, for a
+    /// dry run. It asks the primaries whether the keys fit.
     package func planMigration(
         _ migration: MigrationPlan, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
@@ -48,10 +48,11 @@ extension ClusterService {
         return plan
     }
 
-    /// The moves that spread the slots over the shards whose primaries are there; see
+    /// Plans a rebalance over the shards whose primaries are reachable; see
     /// ``ClusterState/balancingPlan(weights:excluding:leaving:tolerance:)``.
     ///
-    /// - Parameter load: If given, the slots are spread by what they weigh, not by their number.
+    /// - Parameter load: If given, the shards are balanced by this load per slot, and not by their
+    ///   number of slots.
     /// - Throws: ``ClusterError/conflictingJob(_:)`` when slots that are on their way keep a shard
     ///   from getting its share.
     package static func balance(
@@ -113,8 +114,8 @@ extension ClusterService {
         return plan
     }
 
-    /// Weighs the slots of these shards, or of all. Those of primaries that do not answer are
-    /// missing in the result.
+    /// Measures the load of each slot of these shards, or of all shards if nil. The slots of
+    /// primaries that do not answer are missing from the result.
     package func weighSlots(
         _ measure: SlotMeasure, of shards: Set<ShardID>? = nil
     ) async throws(ClusterError) -> SlotWeights {
@@ -135,7 +136,7 @@ extension ClusterService {
         return moves.filter { $0.job == job }
     }
 
-    /// The moves that bring each shard its slots.
+    /// Returns the moves needed to give each shard the slots that are listed for it.
     static func moves(
         of slots: [ShardID: SlotSet], in state: ClusterState
     ) throws(ClusterError) -> MigrationPlan {
@@ -172,7 +173,7 @@ extension ClusterService {
 extension ClusterService {
     /// Brings slots to the shard of a primary, with their keys, and returns when they are there.
     ///
-    /// - Parameter author: Who asks, for the record.
+    /// - Parameter author: The name of the requester, which is stored in the job.
     package func bring(
         _ slots: SlotSet, to node: NodeID, createdBy author: String
     ) async throws(ClusterError) {
@@ -308,7 +309,7 @@ package struct MigrationProgress: Hashable, Sendable {
 }
 
 extension MigrationPlan {
-    /// The same moves, with the goal that these shards have no slots afterwards.
+    /// Returns a copy of the plan that also requires these shards to end up without slots.
     func draining(_ shards: Set<ShardID>) -> MigrationPlan {
         var plan = self
         plan.drained = shards.sorted()
@@ -350,7 +351,8 @@ extension ClusterView {
             .compactMap { state.shards[$0].flatMap { blocker(in: $0, to: "migration") } }
     }
 
-    /// Migrations that keep a source of this one busy until their cut-over, which may be far away.
+    /// Returns a blocker for each migration that is queued ahead of this one at the same source
+    /// shard and whose cutover is held back, possibly for a long time.
     fileprivate func cutOvers(before id: JobID, _ plan: MigrationPlan) -> [JobBlocker] {
         let queue = state.migrationQueue
         guard let position = queue.firstIndex(where: { $0.job == id }) else { return [] }

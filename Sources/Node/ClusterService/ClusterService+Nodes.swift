@@ -23,8 +23,8 @@ extension ClusterService {
         return node
     }
 
-    /// Removes a node for good; it is notified, and goes on as a cluster of one. A node that the
-    /// planner has removed does not come back after this.
+    /// Removes a node for good. The node is notified, and continues as a single-node cluster. If
+    /// the autopilot has already removed the node, this keeps it from rejoining.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` while the node serves slots or has replicas, and for
     ///   risk that is not overridden.

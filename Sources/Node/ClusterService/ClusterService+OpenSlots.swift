@@ -18,13 +18,13 @@ extension ClusterService {
     /// How long a cancellation waits for the keys to move back to the source. That is enough for
     /// most slots.
     private static let returnGrace = Duration.milliseconds(500)
-    /// How long a change waits for an open slot's keys to move back, if it needs the slot to be
-    /// stable.
+    /// How long a change of a slot waits for the keys of a cancelled `CLUSTER SETSLOT` migration to
+    /// move back to the source.
     private static let returnTimeout = Duration.seconds(30)
 
     /// Executes `CLUSTER SETSLOT` on this node. Repeating a step that is already done succeeds.
     ///
-    /// - Parameter author: Who asks, for the record.
+    /// - Parameter author: The name of the requester, which is stored in the job.
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` with the text of Redis, where
     ///   Redis refuses, too. ``ClusterError/conflictingJob(_:)`` when the slot is on its way to
     ///   another shard.
@@ -59,7 +59,8 @@ extension ClusterService {
             if shard != owner {
                 return try await give(slot, to: shard, in: state, createdBy: author)
             }
-            // As in Redis, this ends the migration at a source without keys.
+            // As in Redis, sending this to the source cancels the migration if the source has no
+            // keys in the slot.
             guard own == owner, keys.keyCount(in: slot) == 0 else { return }
             try await stabilize(state.openSlots[slot])
         case .stable:
@@ -138,7 +139,7 @@ extension ClusterService {
         do throws(ClusterError) {
             try await cancelJob(open.job.description).commit()
         } catch {
-            // Somebody else has closed the slot meanwhile.
+            // Another request has ended the slot's migration in the meantime.
             guard case .jobEnded = error else { throw error }
         }
     }
@@ -168,7 +169,8 @@ extension ClusterService {
         }
     }
 
-    /// - Returns: ``Shard/primarySince`` of the primary that has no key in the slot.
+    /// Asks the primary of `owner` to confirm that it has no keys left in the slot, and throws
+    /// otherwise. Returns that primary's ``Shard/primarySince``.
     private func drain(
         _ slot: HashSlot, opening: Revision, at owner: ShardID
     ) async throws(ClusterError) -> Revision {
@@ -198,7 +200,8 @@ extension ClusterService {
         }
     }
 
-    /// Returns when none of the slots has keys on their way back, or that takes too long.
+    /// Waits until cancelled `CLUSTER SETSLOT` migrations of these slots have moved their keys back
+    /// to the source, or until the timeout.
     func waitForReturn(of slots: SlotSet) async {
         _ = await published.view(by: deadline(Self.returnTimeout)) { view in
             !view.state.openSlots.contains { open in
@@ -210,7 +213,8 @@ extension ClusterService {
 }
 
 extension ClusterState {
-    /// The slot of a failed job, if it has no owner and the keys of the job's target are valid.
+    /// Returns the assignment that gives the slot of a failed single-slot migration to its target.
+    /// Nil unless the slot has no owner, and the target holds its valid keys.
     fileprivate func pendingAssignment(of job: Job) -> SlotAssignment? {
         guard case .failed = job.status, case .migration(let plan) = job.kind,
             plan.slots.count == 1, let move = plan.moves.first,

@@ -9,7 +9,8 @@ package import KeyImport
 package import RDBFormat
 import RaftConsensus
 
-/// What a change would do at one revision. It would be accepted as long as nothing blocks it.
+/// What a change would do to the cluster state at one revision: its steps, warnings and blockers. A
+/// change without blockers would be accepted.
 package struct ChangePlan: Hashable, Sendable {
     package enum Step: Hashable, Sendable {
         case addNode(JoinTarget)
@@ -39,9 +40,9 @@ package struct ChangePlan: Hashable, Sendable {
         case closeToClients([SlotRange], ClusterID)
         /// Clients may use the slots again that this job has closed.
         case reopenSlots([SlotRange], of: JobID)
-        /// A step that the planner would take after the change.
+        /// A step toward the spec that would follow the change.
         case planned(ClusterPlan.Step)
-        /// Any change without a step of its own.
+        /// A change that none of the other cases describes.
         case change(ChangeSummary)
     }
 
@@ -78,24 +79,24 @@ package struct ChangePlan: Hashable, Sendable {
         /// The spec asks for no replicas, but one is kept because the settings require it for
         /// writes.
         case keepsOneReplica
-        /// The operation, or the work toward a spec, begins and then waits for this reason.
+        /// The operation, or the work toward a spec, would start but then wait. The text says why.
         case waits(String)
         /// It is not known whether the keys fit into the memory of this target.
         case roomUnknown(ShardID)
         /// The migration begins, and fails when this target is full.
         case movesInPart(ShardID)
-        /// The change leaves the cluster worse than it was, as this clause says.
+        /// The change leaves the cluster in a worse state than before. The text says how.
         case risk(String)
         /// The change may not fit the memory of these shards, whose primaries have not answered.
         case memoryUnknown([ShardID])
-        /// The shards stay uneven after a rebalance, as this clause says.
+        /// The shards would still be uneven after the rebalance. The text says why.
         case uneven(String)
-        /// The source has something that is not stored here. The import fails unless it may leave
-        /// things out.
+        /// The source has data that this cluster cannot store. The import fails unless it is
+        /// partial, which lets it skip such data.
         case leavesOut(LeftOut, isPartial: Bool)
         case keysAreSampled
         case sourceHasModules
-        /// This job runs already, and takes the rest of the upload.
+        /// The given job is already running for this upload, and would receive the rest of it.
         case continuesUpload(JobID)
         /// The given job has left the same restore unfinished, and `keyCount` keys are already
         /// there.
@@ -103,12 +104,14 @@ package struct ChangePlan: Hashable, Sendable {
         /// The slots of an upload already contain `count` keys.
         case overwritesKeys(count: UInt64)
         case lacksMemory(MemoryShortage)
-        /// The cluster has other users, tokens or function libraries of these names.
+        /// The restore would overwrite existing users, tokens or function libraries with these
+        /// names.
         case replaces(String, names: [String])
         /// The user `default` is not restored, because the backup's version would open the cluster
         /// to clients without credentials.
         case keepsDefaultUser
-        /// Users of the keyspace `slots` come into `databases`. Their `db=0` was never stored.
+        /// Users from a sharded cluster's backup are restored into a cluster with numbered
+        /// databases. They can access every database, because a `db=0` rule was never stored.
         case opensAllDatabases
         /// The token of this name is not replaced by the backup's version, because the client is
         /// using it.
@@ -156,10 +159,10 @@ package struct ChangePlan: Hashable, Sendable {
 }
 
 extension ClusterService {
-    /// The plan of ``startJoin(_:createdBy:idempotencyKey:)``.
+    /// Returns what ``startJoin(_:createdBy:idempotencyKey:)`` would do, for a dry run.
     ///
     /// - Parameter isSilent: Whether the node has not answered a request for its report.
-    /// - Throws: What is wrong with the request itself, as the change would.
+    /// - Throws: The same errors as the real change, if the request itself is invalid.
     package static func planJoin(
         _ target: JoinTarget, isSilent: Bool = false, idempotencyKey: String?, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
@@ -193,10 +196,10 @@ extension ClusterService {
         return plan
     }
 
-    /// The plan of ``startBootstrap(_:createdBy:idempotencyKey:)``.
+    /// Returns what ``startBootstrap(_:createdBy:idempotencyKey:)`` would do, for a dry run.
     ///
     /// - Parameter zones: The zones of the nodes that are members or have answered.
-    /// - Throws: What is wrong with the request itself, as the change would.
+    /// - Throws: The same errors as the real change, if the request itself is invalid.
     package static func planBootstrap(
         _ manifest: BootstrapManifest, zones: [JoinTarget: String] = [:], idempotencyKey: String?,
         in view: ClusterView
@@ -212,7 +215,7 @@ extension ClusterService {
         if view.state.slots.isComplete {
             plan.warnings.append(.everySlotIsAssigned)
         } else if let run = view.state.slots.runs.first {
-            // The job would find this out when it comes to the slots.
+            // Some slots already have an owner, so the bootstrap would fail when it assigns them.
             plan.blockers.append(.slotBusy(run.range.start, owner: run.shard))
         } else {
             try plan.arrange(manifest, in: zones, view.state)
@@ -221,9 +224,9 @@ extension ClusterService {
         return plan
     }
 
-    /// The plan of ``removeNode(_:)``.
+    /// Returns what ``removeNode(_:)`` would do, for a dry run.
     ///
-    /// - Throws: What is wrong with the request itself, as the change would.
+    /// - Throws: The same errors as the real change, if the request itself is invalid.
     package static func planRemoval(
         of id: NodeID, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
@@ -241,9 +244,9 @@ extension ClusterService {
         return plan
     }
 
-    /// The plan of ``assign(_:)``.
+    /// Returns what ``assign(_:)`` would do, for a dry run.
     ///
-    /// - Throws: What is wrong with the request itself, as the change would.
+    /// - Throws: The same errors as the real change, if the request itself is invalid.
     package static func planAssignment(
         _ assignments: [SlotAssignment], leaving left: [LeftBehind] = [], in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
@@ -263,7 +266,7 @@ extension ClusterService {
         return plan
     }
 
-    /// The plan of ``unassignSlots(_:from:)``.
+    /// Returns what ``unassignSlots(_:from:)`` would do, for a dry run.
     ///
     /// - Throws: The same errors as the change, when the request itself is wrong.
     package static func planUnassignment(
@@ -291,7 +294,7 @@ extension ClusterService {
         return try plan(.createJob(job), in: view)
     }
 
-    /// A plan with the step, unless the command would change nothing.
+    /// Returns the plan of a command. It lists `step`, unless the command would change nothing.
     static func plan(
         _ command: ClusterCommand, as step: ChangePlan.Step, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
@@ -317,7 +320,7 @@ extension ClusterService {
 }
 
 extension ChangePlan {
-    /// Adds the step of the first spec, if the cluster gets one.
+    /// Adds the step that stores the cluster's initial spec, if the bootstrap writes one.
     fileprivate mutating func addSpec(of manifest: BootstrapManifest, in state: ClusterState) {
         guard manifest.writesSpec,
             let entry = state.firstSpec(replicasPerShard: manifest.replicasPerShard)
@@ -325,11 +328,11 @@ extension ChangePlan {
         steps.append(.change(ChangeSummary(entry.action, in: state.id)))
     }
 
-    /// Adds the steps that make shards of the nodes.
+    /// Adds the steps that group the nodes into shards, using the `known` zones.
     fileprivate mutating func arrange(
         _ manifest: BootstrapManifest, in known: [JoinTarget: String], _ state: ClusterState
     ) throws(ClusterError) {
-        // Only members have named their host labels.
+        // A node's host label is known only once it is a member. For other nodes, use the address.
         let hosts = manifest.nodes.map { state.member(at: $0)?.host ?? $0.host }
         let shards = manifest.placement(zones: manifest.nodes.map { known[$0] ?? "" }, hosts: hosts)
             .map { $0.map { manifest.nodes[$0] } }

@@ -22,7 +22,8 @@ extension ClusterService {
         return (shard, status)
     }
 
-    /// Compares the keys of the replicas with those here. It throws as ``replication(of:in:)``.
+    /// Compares the keys of the shard's replicas with those of this node, its primary. It throws
+    /// the same errors as ``replication(of:in:)``.
     package func compareReplicas(
         of id: ShardID, in view: ClusterView
     ) throws(ClusterError) -> PlannedChange<(Shard, ReplicaComparison)> {

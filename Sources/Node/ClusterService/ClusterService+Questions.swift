@@ -7,7 +7,8 @@ package import EmberCluster
 import GossipProtocol
 import WireCodec
 
-/// What a node needs to ask and to answer others, from when its ports are open until it stops.
+/// What a node needs to send requests to other nodes and to answer theirs. It exists from when the
+/// node listens on its network ports until it stops.
 struct Responder: Sendable {
     let usage: NodeUsage.Source
     let history: UsageHistory
@@ -119,9 +120,9 @@ extension ClusterService {
 
     // MARK: Answering
 
-    /// From now on this node asks other nodes, and answers them.
+    /// Enables requests between this node and other nodes, in both directions.
     ///
-    /// - Parameter answerClient: Gets the requests that are no questions.
+    /// - Parameter answerClient: Handles the client requests that other nodes forward to this one.
     package func answerNodes(
         usage: @escaping NodeUsage.Source, answerClient: @escaping ForwardHandler
     ) {
@@ -165,7 +166,8 @@ extension ClusterService {
             guard let usage = keys.unlessStalled(source) else { throw .slowCommand }
             return .memory(usage.memory)
         case .boot:
-            // A maintenance must not count on the vote of a fenced node.
+            // A node that a quorum recovery has fenced cannot vote. Refuse to answer, so that no
+            // maintenance window is granted that relies on its vote.
             guard !view.condition.isFenced else { throw .notReady("the node is fenced") }
             let risk = published.restartRisk()
             return .boot(localReading.view.boot, restartRisk: risk)
@@ -190,7 +192,8 @@ extension ClusterService {
         }
     }
 
-    /// Adds the number of keys, which the host's source leaves out.
+    /// Wraps `source` so that the usage also has the number of keys, which `source` does not fill
+    /// in.
     func countingKeys(_ source: @escaping NodeUsage.Source) -> NodeUsage.Source {
         return { [keys] in
             var usage = source()

@@ -12,14 +12,14 @@ extension QuorumRecoveryRequest: ServedJob {
 }
 
 extension ClusterService {
-    /// How long to wait for a survivor that does not answer. A survivor is briefly silent while it
-    /// changes its timeline or restarts its streams.
+    /// How long to wait for a surviving node that does not answer. Such a node is briefly silent
+    /// while it switches to the recovered Raft log, or reopens its connections.
     private static let silenceTimeout = Duration.seconds(3)
     /// The time limit of a recovery. It allows for the survivors to forget the last leader, and for
     /// several attempts.
     private static let recoveryTimeout = ClusterEngine.leaderSilence + .seconds(10)
-    /// How long to wait for the promises to reach the disks, and again for the forced snapshot to
-    /// reach this node.
+    /// How long to wait for the surviving nodes to store their promise to follow this attempt, and
+    /// again for the Raft snapshot with the recovered state to reach this node.
     private static let stepTimeout = Duration.seconds(3)
 
     func recoverQuorum(
@@ -96,7 +96,8 @@ extension ClusterService {
         let attempt = Timeline(
             after: state.timeline, replacing: survivors.compactMap { survey[$0]?.promise },
             id: control.randomNumber())
-        // The logs may have grown since the survey, so choose the node from the promises.
+        // The Raft logs may have grown since the survey. So choose the node to recover from by the
+        // newer reports that the survivors send with their promise to follow this attempt.
         guard let promises = await collectPromises(for: attempt, of: survivors),
             case .recover(let chosen) = QuorumRecoveryPlan(
                 for: request, in: state, reports: promises)
@@ -111,8 +112,8 @@ extension ClusterService {
         }
     }
 
-    /// Asks the survivors to promise this attempt. Returns nil unless every survivor has written
-    /// the promise to its disk.
+    /// Asks the surviving nodes to promise that they follow this recovery attempt, and returns
+    /// their reports. Returns nil unless every survivor has written the promise to its disk.
     private func collectPromises(for attempt: Timeline, of survivors: [NodeID]) async
         -> [NodeID: SurvivorReport]?
     {

@@ -92,7 +92,7 @@ extension ClusterService {
         return (leader, term)
     }
 
-    /// The plan of ``setVoting(of:to:)``.
+    /// Returns what ``setVoting(of:to:)`` would do, for a dry run.
     package static func planVoting(
         of node: NodeID, to preference: VotingPreference, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {

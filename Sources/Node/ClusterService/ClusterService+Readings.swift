@@ -12,7 +12,7 @@ package enum Consistency: String, Hashable, Sendable, CaseIterable {
     case linearizable
 }
 
-/// A view, with the consistency that it was read at.
+/// A snapshot of the cluster as this node sees it, with the consistency that it was read at.
 package struct Reading: Sendable {
     package let view: ClusterView
     package let consistency: Consistency
@@ -28,7 +28,8 @@ extension ClusterService {
     /// heard.
     package var localReading: Reading { Reading(view: view.lastKnown, consistency: .local) }
 
-    /// - Throws: What ``linearizableView()`` throws.
+    /// Reads a state that has everything committed before the call. It throws the same errors as
+    /// ``linearizableView()``.
     package func linearizableReading() async throws(ClusterError) -> Reading {
         Reading(view: try await linearizableView(), consistency: .linearizable)
     }

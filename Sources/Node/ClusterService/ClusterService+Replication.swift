@@ -19,7 +19,7 @@ extension ClusterService {
         }
     }
 
-    /// The plan of ``replicate(_:from:)``.
+    /// Returns what ``replicate(_:from:)`` would do, for a dry run.
     ///
     /// - Throws: ``ClusterError/unsupported(_:)`` when the other node is no
     ///   primary.

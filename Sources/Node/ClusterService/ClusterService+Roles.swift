@@ -70,7 +70,8 @@ extension ClusterService {
         guard let shard = view.selfNode.flatMap({ state.shards[$0.shard] }),
             shard.primary == view.selfID
         else { return nil }
-        // This node knows of its full disk or memory before the log does.
+        // Check the local state first, because a full disk or full memory reaches the Raft log only
+        // later.
         if published.effects.refusesWrites { return .diskFull }
         return published.isMemoryFull ? .memoryFull : state.writeRefusal(of: shard)
     }

@@ -67,7 +67,7 @@ extension ClusterService {
     /// Other transactions take several entries: a slot that was taken from another shard must stay
     /// free until that shard has stopped to serve it.
     ///
-    /// - Parameter author: Who asks, for the record.
+    /// - Parameter author: The name of the requester, which is stored in any job that this starts.
     package func changeSlotsHere(
         _ changes: [SlotChange], createdBy author: String = "resp"
     ) async -> [SlotChange.Result] {
@@ -76,7 +76,8 @@ extension ClusterService {
             let result = await result(of: change)
             results.append(result)
             guard case .failure(let error) = result, error.isOfCluster else { continue }
-            // Every further command would wait as long, and end the same way.
+            // The whole cluster cannot accept changes now. Each remaining command would wait just
+            // as long and fail too, so give them all this result.
             results += changes.dropFirst(results.count).map { _ in result }
             break
         }
@@ -142,17 +143,17 @@ package enum SlotChange: Sendable {
         case epoch((epoch: Revision, isRaised: Bool))
     }
 
-    /// As ``ClusterService/addSlotsHere(_:)``.
+    /// `CLUSTER ADDSLOTS`: gives unowned slots to this node's shard.
     case add(SlotSet)
-    /// As ``ClusterService/unassign(_:)``.
+    /// `CLUSTER DELSLOTS`: takes slots from their owners.
     case remove(SlotSet)
-    /// `SETSLOT STABLE`.
+    /// `CLUSTER SETSLOT STABLE`: cancels the key-by-key migration of the slot.
     case stabilize(HashSlot)
     case bumpEpoch
 }
 
 extension ClusterError {
-    /// Whether the cluster as a whole cannot change now.
+    /// Whether this error means that the cluster cannot accept any change at the moment.
     fileprivate var isOfCluster: Bool {
         switch self {
         case .noLeader, .outcomeUnknown, .overloaded: true

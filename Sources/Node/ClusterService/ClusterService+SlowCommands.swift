@@ -1,5 +1,5 @@
-// The command logs of all nodes, merged. No step waits for an I/O thread or for a partition, so a
-// node answers even while the command in question still blocks it.
+// Merges the slow command logs of all nodes. Nothing here waits for an I/O thread or for a lock of
+// the store, so a node answers even while the slow command still blocks it.
 
 package import ClusterEngine
 import DataPath

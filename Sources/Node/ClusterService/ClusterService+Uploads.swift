@@ -54,7 +54,7 @@ extension ClusterService {
         let keys = try await weighSlots(.keys)
         if request.closesSlots { plan.steps.append(.closeToClients(upload.slots.ranges, state.id)) }
         var shards: Set<ShardID> = []
-        // In the order of their slots.
+        // List the receiving shards in the order of their slots.
         for run in state.slots.runs where !shards.contains(run.shard) {
             let slots = state.slots.slots(of: run.shard).intersection(upload.slots)
             guard let shard = state.shards[run.shard], !slots.isEmpty else { continue }
@@ -160,7 +160,8 @@ extension ClusterError {
 }
 
 extension ImportUpload {
-    /// Whether operators know the job as a restore, and not as an import.
+    /// Whether the files come from an ember-cluster backup, so that the job is shown as a restore
+    /// and not as an import.
     var isOfBackup: Bool { origin != nil }
 
     /// An estimate of the bytes in each slot, which assumes an even distribution.

@@ -13,9 +13,9 @@ package struct ClusterService: Sendable {
     package let keys: any SlotKeys
     /// The replicas of this node's shard, and their primary.
     package let replicas: any ShardReplicas
-    /// The keys as files in the format of Redis.
+    /// Writes this node's keys to RDB files.
     package let keyFiles: any KeyFiles
-    /// Nil when the keys are in memory only.
+    /// The storage of this node's keys on disk; nil when the keys are in memory only.
     package let persistence: (any KeyPersistence)?
     /// Runs imports and exports.
     package let imports: any KeyImports
@@ -23,14 +23,14 @@ package struct ClusterService: Sendable {
     let exports: KeyExports?
     /// The store, for scans and hot key measurements. Nil for a node without a store.
     let store: (any InspectedKeyspace & Sendable)?
-    /// Nil for a node without a location for backups.
+    /// This node's access to the backup archive; nil if it has no location for backups.
     package let archive: NodeArchive?
     /// The client on whose behalf the use cases run.
     package private(set) var caller = Caller.node
-    /// The audit records that wait for the log. All copies of a service share them.
+    /// The audit records that are not in the Raft log yet. All copies of a service share them.
     package let audit = AuditBuffer()
     let compiler = LibraryCompiler()
-    /// The terms of the client's request; see ``perform(on:_:)``.
+    /// The options of the current request, such as its idempotency key; see ``perform(on:_:)``.
     private(set) var context: ChangeContext?
 
     package init(
@@ -50,7 +50,8 @@ package struct ClusterService: Sendable {
         self.archive = archive
     }
 
-    /// The same service, for a client. An adapter calls this for each request.
+    /// Returns a copy of the service that acts on behalf of a client. The HTTP and RESP servers
+    /// call this for each request.
     package func acting(for caller: Caller) -> ClusterService {
         var service = with(nil)
         service.caller = caller
@@ -88,7 +89,8 @@ package struct ClusterService: Sendable {
         let view = await control.published.view(by: deadline(.seconds(5))) {
             $0.raft.applied.rawValue >= index
         }
-        // An index of one cluster says nothing about the log of another.
+        // If this node has moved to another cluster meanwhile, start again, because the read index
+        // belongs to the old cluster's log.
         guard view.state.id == cluster else { return try await linearizableView() }
         // This node has not applied the log up to the read index, so its view is not linearizable.
         guard view.raft.applied.rawValue >= index else { throw .outcomeUnknown }
@@ -131,10 +133,11 @@ package struct ClusterService: Sendable {
             return try await linearizableView()
         } catch {
             switch error {
-            // Nothing has been proposed, so the request may be repeated.
+            // Nothing has been proposed yet, so report an error that the client can safely retry.
             case .outcomeUnknown: throw .noLeader
             case .notReady, .joining:
-                // The newest state may be that this node has left its cluster, or joined another.
+                // This node may be moving to another cluster. If so, read the state of that
+                // cluster.
                 guard await leaves(known.state.id) else { throw error }
                 return try await planningView()
             default: throw error
@@ -149,7 +152,8 @@ package struct ClusterService: Sendable {
             != cluster
     }
 
-    /// The state of ``planningView()``.
+    /// Returns a cluster state that has everything committed before the call; see
+    /// ``planningView()``.
     func stableState() async throws(ClusterError) -> ClusterState {
         try await planningView().state
     }
@@ -174,7 +178,7 @@ package struct ClusterService: Sendable {
         // If the idempotency key was used before, wait for the view before throwing, because the
         // caller will read that key's receipt from it.
         if case .refused(let error) = outcome, !error.isOfKey { throw error }
-        // The answer may overtake the view that shows the change.
+        // The engine's answer may arrive before the new state is published, so wait for that state.
         let view = await control.published.view(by: deadline(.seconds(5))) {
             $0.raft.applied.rawValue >= revision || $0.state.id != cluster
         }
@@ -186,7 +190,8 @@ package struct ClusterService: Sendable {
         return outcome
     }
 
-    /// Like ``commit(_:as:)``, but waits up to five seconds for slots that are in quarantine.
+    /// Like ``commit(_:as:)``, but retries for up to five seconds while a slot is in quarantine,
+    /// which means that its former owner may still be serving it.
     @discardableResult
     func commitAfterQuarantine(
         _ command: ClusterCommand

@@ -30,14 +30,15 @@ package struct ClusterSummary: Hashable, Sendable {
     package let nodesByHealth: [Int]
     /// Shards that own at least one slot.
     package let shardsWithSlots: Int
-    /// Shards that own slots, and whose service is alive or only suspect.
+    /// The number of shards that own slots and are serving them, including those that are only
+    /// suspected of having failed.
     package let servingShards: Int
     /// How many voters can fail without the loss of the quorum.
     package let failureTolerance: Int
     package let replicaCount: Int
     /// Replicas that lack a part of their primary's data, so that they could not take over.
     package let replicasBehind: [NodeID]
-    /// See ``Impact/wantedReplicaCount``.
+    /// The number of replicas that each shard should have; see ``Impact/wantedReplicaCount``.
     package let wantedReplicaCount: Int
     /// Shards with slots that have fewer replicas than ``wantedReplicaCount``.
     package let shardsLackingReplicas: [ShardID]

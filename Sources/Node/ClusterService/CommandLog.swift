@@ -131,7 +131,8 @@ package final class CommandLog: Sendable {
 }
 
 extension CommandLog.Kind {
-    /// The number that its threshold is compared with.
+    /// Returns the command's duration, request size or reply size, whichever this kind's threshold
+    /// applies to.
     package func measure(of command: LoggedCommand) -> Int {
         measure(command.duration, request: command.requestByteCount, reply: command.replyByteCount)
     }

@@ -1,8 +1,8 @@
 package import ClusterEngine
 package import EmberCluster
 
-/// The port through which the service reaches its node's engine and clocks. `NodeRuntime`
-/// implements it.
+/// The interface through which the service reaches its node's cluster engine and clocks.
+/// `NodeRuntime` implements it.
 package protocol ControlPlane: Sendable {
     /// Where the engine publishes what it knows.
     var published: PublishedState { get }
@@ -15,7 +15,8 @@ package protocol ControlPlane: Sendable {
         _ call: EngineCall, in cluster: ClusterID?
     ) async throws(ClusterError) -> EngineAnswer
 
-    /// The monotonic clock of views and leases. It keeps running while the machine is suspended.
+    /// The current time on the monotonic clock that leases use. That clock keeps running while the
+    /// machine is suspended.
     func now() -> Instant
 
     /// Returns when the time has passed on that clock, or the task is cancelled.
@@ -70,7 +71,7 @@ package protocol SlotKeys: Sendable {
     /// Keys of the slots that this node serves.
     var totalKeyCount: Int { get }
 
-    /// Runs work on the store, on a thread that may wait for a partition.
+    /// Runs work on the store, on a thread that is allowed to block on the store's locks.
     func perform<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value
     /// Runs a short read of the store. Unlike ``perform(_:)``, it does not wait behind scans and
     /// backups.
@@ -86,29 +87,29 @@ package protocol SlotKeys: Sendable {
 }
 
 extension SlotKeys {
-    /// For a store without locks.
+    /// The default for a store without locks: reads the load of each slot in turn.
     package func statistics(of slots: SlotSet) -> [SlotStatistics] {
         SlotStatistics.list(slots, load: load)
     }
 
-    /// For a store without scripts.
+    /// The default for a store without slow scripts: runs the work with no timeout.
     package func perform<Value: Sendable>(
         within timeout: Duration, isShort: Bool, _ work: @escaping @Sendable () -> Value
     ) async -> Value? {
         await isShort ? read(work) : perform(work)
     }
 
-    /// For a store without scripts.
+    /// The default for a store without slow scripts: runs the work on the caller's thread.
     package func perform<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
         work()
     }
 
-    /// For a store without scripts.
+    /// The default for a store without slow scripts: runs the read on the caller's thread.
     package func read<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value {
         body()
     }
 
-    /// For a store without scripts.
+    /// The default for a store without slow scripts: runs the read at once, and never returns nil.
     package func unlessStalled<Value: Sendable>(_ read: @escaping @Sendable () -> Value) -> Value? {
         read()
     }

@@ -7,10 +7,11 @@ import GossipProtocol
 /// leader also compares their replication offsets.
 package struct FailoverPreview: Hashable, Sendable {
     package let shard: Shard
-    /// Whether the primary could hand over.
+    /// Whether the primary is reachable, which a planned handover requires.
     package let isPrimaryPresent: Bool
     private let forecast: FailoverForecast
-    /// Whether advice may name `CLUSTER FAILOVER`.
+    /// Whether the server supports `CLUSTER` commands, so that messages may suggest
+    /// `CLUSTER FAILOVER`.
     private let hasClusterCommands: Bool
 
     /// The replicas, best first.
@@ -63,7 +64,7 @@ package struct FailoverPreview: Hashable, Sendable {
             let isForbidden = candidates.contains { $0.verdict == .forbidden }
             return noCandidate(isForbidden ? "; \(option) ignores the promotion rule" : "")
         }
-        // A replica can still become complete while its primary is alive.
+        // While the primary is alive, a replica that is behind can still catch up.
         if isPrimaryPresent || mode == .unsafe { return nil }
         guard hasFit else {
             return noCandidate(

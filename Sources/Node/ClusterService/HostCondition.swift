@@ -11,7 +11,7 @@ package struct HostCondition: Hashable, Sendable {
         case gossipSocket = "gossip_socket"
         /// Whether this node and its peers accept each other's secret.
         case secret
-        /// Whether the path still leads to the data directory that the node has open.
+        /// Whether the data directory's path still leads to the directory that the node has open.
         case dataDirectory = "data_directory"
         /// The process that notifies the others if this one dies.
         case witness
@@ -25,7 +25,8 @@ package struct HostCondition: Hashable, Sendable {
         case certificate
         /// Whether a client that verifies certificates can connect. Only with TLS.
         case certificateAccepted = "certificate_accepted"
-        /// Whether `CONFIG GET` shows the cluster's parameters. Only if the cluster has had some.
+        /// Whether this node has applied the cluster-wide parameters, so that `CONFIG GET` shows
+        /// them. Reported only if the cluster has had some.
         case parameters
 
         /// Whether new clients cannot connect while the check fails, so that the cluster is not
@@ -35,7 +36,7 @@ package struct HostCondition: Hashable, Sendable {
 
     package let name: Name
     package let isWell: Bool
-    /// One clause, as in "the disk has room".
+    /// A short description of the condition, such as "the disk has room".
     package let message: String
 
     package init(_ name: Name, isWell: Bool, _ message: String) {

@@ -63,7 +63,8 @@ extension ClusterService {
         guard let request = job.copyRequest else { return nil }
         let answer = try? await ask(.importStatus(job.id), of: request.node)
         guard case .importStatus(var status) = answer else { return nil }
-        // The other node may not have applied the end yet.
+        // If the job has ended, use the count in the Raft log, because the other node may not know
+        // of the end yet.
         if job.status.isEnded {
             status.keysCopied = state.copyRecord(of: job.id).keyCount
             status.trouble = nil

@@ -15,7 +15,7 @@ package enum JobSubmission: Sendable {
     case keyImport(ImportSubmission)
     case keyExport(ExportSubmission)
     case keyJob(KeyJobRequest)
-    /// Takes the steps toward the spec, also those that the planner only advises.
+    /// Carries out the steps toward the spec, including those that are otherwise only recommended.
     case plan(PlanRequest)
     /// Requests a maintenance window for stopping nodes. Wait for it with
     /// ``ClusterService/waitForGrant(of:within:)``.
@@ -28,7 +28,8 @@ package enum JobSubmission: Sendable {
     case shardRecovery(ShardRecoverySubmission)
 }
 
-/// What the service does differently for the jobs of one kind.
+/// The behavior that differs between kinds of jobs: who may cancel a job, how it stops, and what
+/// blocks it.
 protocol ServedJob {
     typealias Request = () throws -> JobSubmission
 
@@ -40,7 +41,8 @@ protocol ServedJob {
 
     /// Why a running job makes no progress. By default, the blockers stored in the job.
     func blockers(of job: Job, in view: ClusterView) -> [JobBlocker]
-    /// The entry for an operator's change of options; by default nil, because none applies.
+    /// Converts an operator's change of options into an update of the job. Nil, the default, means
+    /// that this kind of job has no such options.
     func update(for change: MigrationOptionsChange) -> Job.Update?
     /// Called for a retried request, because the first attempt may never have learned that the job
     /// was committed.
@@ -107,7 +109,7 @@ extension ClusterService {
     /// - Parameters:
     ///   - request: The job to start. It is not evaluated for a retry, because the objects that it
     ///     names may no longer exist.
-    ///   - author: Who asks, for the record.
+    ///   - author: The name of the requester, which is stored in the job.
     ///   - timeout: How long to wait for the job's end. Zero: the job is returned at once.
     /// - Throws: A ``ClusterError``, or what `request` throws.
     package func submit(
@@ -124,8 +126,8 @@ extension ClusterService {
         let key = context?.key?.text
         let change = try await change(request(), createdBy: author, idempotencyKey: key)
         return change.then { job throws(ClusterError) in
-            // If an existing job was returned, commit a receipt, so that a retry with this key gets
-            // the same job.
+            // If an existing job was returned, store it as the result for this idempotency key, so
+            // that a retry gets the same job.
             if key != nil, context?.isOpen == true { try await commit(.createJob(job)) }
             return try await unconditional.follow(job, for: timeout)
         }

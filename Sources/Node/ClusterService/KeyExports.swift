@@ -5,7 +5,8 @@ import Synchronization
 
 /// A position in the replication stream of a shard.
 package struct ReplicationPosition: Hashable, Sendable {
-    /// The history that the offset belongs to; see ``ReplicationStatus/historyID``.
+    /// The id of the part of the stream that one primary wrote, like a replication ID in Redis.
+    /// Offsets are comparable only under the same id.
     package let historyID: String
     package let offset: UInt64
 
@@ -43,7 +44,7 @@ package final class KeyExports: Sendable {
 package final class KeyExport: Sendable {
     private let exports: KeyExports
     private let keys: any SlotKeys
-    /// Nil when the stream has been started.
+    /// The export that is still to be sent; nil once the stream has been started.
     private let unstarted: Mutex<RDBExport?>
 
     fileprivate init(_ export: RDBExport, in exports: KeyExports, on keys: any SlotKeys) {

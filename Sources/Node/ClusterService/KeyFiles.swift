@@ -37,7 +37,7 @@ package struct SaveStatus: Hashable, Sendable {
 
 /// Why the keys are not written to a file.
 package enum KeyFilesError: Error, Hashable, Sendable {
-    /// The node has a part of its primary's keys only, or waits for its role.
+    /// The node has only part of its primary's keys so far, or does not know its role yet.
     case loading
     /// The disk is full except for the reserve, which the node needs for its log.
     case noRoom
@@ -68,7 +68,7 @@ package protocol KeyFile: Sendable {
     func read(from offset: Int, count: Int) async throws(KeyFilesError) -> [UInt8]
 }
 
-/// For nodes and tests without a disk.
+/// A stub for nodes and tests without a disk.
 package struct NoKeyFiles: KeyFiles {
     package init() {}
     package var status: SaveStatus { SaveStatus(lastSuccess: 0) }

@@ -16,7 +16,8 @@ package protocol KeyImports: Sendable {
     /// ``ImportProgress/nextOffset`` says whether the piece was taken.
     func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async
 
-    /// Returns when the primaries that answer execute no more requests of any import.
+    /// Makes the primaries stop executing requests of any import, and returns once those that
+    /// answer have stopped.
     func fence(_ routes: ImportRoutes) async
 
     /// Probes the source and the primaries of this cluster for some seconds, without changing

@@ -13,7 +13,8 @@ package struct KeyOriginReporter: Sendable {
 
     package init(_ service: ClusterService) { self.service = service }
 
-    /// Reports the origin of this primary's keys until the task is cancelled.
+    /// Keeps the Raft log informed of whether this primary has keys, and of whether it began empty,
+    /// until the task is cancelled.
     ///
     /// - Parameter onEmptyRestart: Is called once when this node has begun without the keys of its
     ///   shard.
@@ -38,8 +39,9 @@ package struct KeyOriginReporter: Sendable {
         }
     }
 
-    /// A report on the origin of this node's keys. It is nil unless this node serves its shard and
-    /// the log does not have that origin yet.
+    /// Returns a report of which primary began this node's data from an empty store (the data's
+    /// origin). It is nil unless this node serves its shard and the log does not have that origin
+    /// yet.
     private func keyOriginReport(in state: ClusterState) async -> KeyOriginReport? {
         guard service.holdsLease, let status = service.replicas.status,
             let shard = state.shards[status.shard],

@@ -2,10 +2,11 @@ package import EmberCluster
 
 /// The keys of this node on its disk (see "What is on disk" in KeyStorage/DESIGN.md).
 package protocol KeyPersistence: Sendable {
-    /// Hands the effects of all executed writes to the kernel, so that they survive a crash of the
-    /// process. Call it before sending their replies. Any thread may call it.
+    /// Writes the changes of all executed commands to the files, without fsync, so that they
+    /// survive a crash of the process. Call it before sending their replies. Any thread may call
+    /// it.
     ///
-    /// - Returns: Whether the kernel has them. If not, no reply to a write may leave.
+    /// - Returns: Whether the changes were written. If not, no reply to a write may be sent.
     @discardableResult
     func commit() -> Bool
 
@@ -29,8 +30,8 @@ package protocol KeyPersistence: Sendable {
     /// The set-aside data as of about a second ago. It does not wait for the disk.
     var knownSetAside: [SetAsideData] { get }
 
-    /// Whether the last attempt to set orphaned keys aside has failed. It does not wait for the
-    /// disk.
+    /// Whether the last attempt to save orphaned keys to recovery files has failed. These are keys
+    /// of slots that went to another shard without a migration. It does not wait for the disk.
     var hasUnsavedOrphans: Bool { get }
 
     /// Removes the files of one ``SetAsideData`` for good.
@@ -71,11 +72,11 @@ package struct PersistenceStatus: Hashable, Sendable {
     /// Whether a base is being written: a snapshot of all keys that replaces the older files.
     package var isBaseUnderWay = false
     package var baseTiming = RunTiming()
-    /// Whether a base is needed, and the disk has no room for it.
+    /// Whether a new base (a snapshot of all keys) is needed, and the disk has no room for it.
     package var isBaseBlocked = false
-    /// Size of the last whole base.
+    /// The size of the last complete base (a snapshot of all keys).
     package var baseByteCount = 0
-    /// Bytes of effects that the kernel does not have yet.
+    /// Bytes of executed writes that have not been written to the files yet.
     package var unwrittenByteCount: UInt64 = 0
     /// Why writes are refused; nil while the disk takes them.
     package var failure: String?

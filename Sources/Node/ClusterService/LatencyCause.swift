@@ -1,6 +1,6 @@
 package import EmberCluster
 
-/// Something that a node has measured while its requests were slow (see
+/// A possible cause of high latency, which a node has measured while its requests were slow (see
 /// "Health is what clients experience" in RESPAdapter/DESIGN.md).
 package struct LatencyCause: Equatable, Sendable {
     /// The kinds of causes. The API uses the name of a case, and the bus uses its raw value.
@@ -17,7 +17,7 @@ package struct LatencyCause: Equatable, Sendable {
         case disk, replica, lease, pause
         /// Correct logins wait, because their host also sends wrong passwords for the user.
         case login
-        /// One client sends pipelined requests faster than they get their turns.
+        /// One client sends pipelined requests faster than the node executes them.
         case pipelines
     }
 

@@ -48,7 +48,8 @@ extension ClusterService {
             try Self.planAssignment(assignments, leaving: left, in: view)
         } commit: { () throws(ClusterError) in
             try await assign(assignments)
-            // The shard may have been removed already, and then no node is left with the keys.
+            // Also count slots whose former shard has been removed, because their keys are gone
+            // too.
             let generations = view.state.generations
             let orphans = assignments.flatMap(\.slots.slots).filter {
                 generations[$0] != 0 && generations.holder(of: $0) == nil

@@ -32,10 +32,11 @@ extension ClusterService {
         _ request: MigrationRequest, createdBy author: String, idempotencyKey key: String? = nil
     ) async throws(ClusterError) -> PlannedChange<Job> {
         let view = try await viewToPlanOn()
-        // Check this here, because the log rejects only actual moves, and a rebalance may plan
-        // none.
+        // A cluster with numbered databases has only one shard. Refuse here, because the Raft log
+        // rejects only actual moves, and a rebalance may plan none.
         guard !view.state.hasDatabases else { throw .oneShard }
-        // A new plan would lack the slots that the earlier request has moved already.
+        // For a retry, return the earlier job. A new plan would differ from it, because it would
+        // lack the slots that have moved already.
         if let earlier = try view.state.migration(repeating: key, of: request.slots), !isDryRun {
             return .unchanged(earlier)
         }

@@ -22,7 +22,8 @@ extension ClusterView {
             guard case .migration(let plan) = job.kind else { return [MoveReport]() }
             return plan.moves.enumerated().compactMap { number, move in
                 guard move.source == shard || move.target == shard else { return nil }
-                // The rest of the job may go on, or may have been cancelled.
+                // The move is done once the target owns its slots, even if the rest of the job
+                // still runs or was cancelled.
                 let isDone = move.slots.subtracting(state.slots.slots(of: move.target)).isEmpty
                 return MoveReport(
                     job: job, number: number, move: move, isLeaving: move.source == shard,

@@ -1,6 +1,6 @@
 // How long requests wait at each node, and why (see "Health is what clients experience" in
 // RESPAdapter/DESIGN.md). The RESP server publishes a measurement every second, so an answer needs
-// neither an I/O thread nor a partition.
+// neither an I/O thread nor a lock of the store.
 
 package import ClusterEngine
 package import EmberCluster
@@ -38,7 +38,7 @@ package struct NodeLatency: Equatable, Sendable {
     /// A 99th percentile that is too high, with its explanation.
     package struct Slowness: Equatable, Sendable {
         package let p99: Duration
-        /// At most ``NodeLatency/causeLimit``.
+        /// The causes of the latency, at most ``NodeLatency/causeLimit``.
         package let causes: [LatencyCause]
 
         package init(p99: Duration, causes: [LatencyCause]) {
@@ -57,7 +57,7 @@ package struct NodeLatency: Equatable, Sendable {
     package var median = Duration.zero
     package var p99 = Duration.zero
     package var longest = Duration.zero
-    /// Whether ``p99``, or the wait of pipelines for their next turn, has kept exceeding
+    /// Whether ``p99``, or the time that pipelined requests wait to be executed, has kept exceeding
     /// ``ClusterSettings/slowLatency``.
     package var isSlow = false
     package var threads: [Thread] = []

@@ -12,11 +12,12 @@ package enum NodeQuestion: Hashable, Sendable {
     case usageHistory
     case latency
     case memory
-    /// The process of the node that runs now, and its ``PublishedState/restartRisk()``.
+    /// Asks for the id of the node's current process, which changes with each restart, and for any
+    /// reason not to restart it (``PublishedState/restartRisk()``).
     case boot
     /// Samples client commands for the duration of `window`, in all slots or in one database.
     case hotKeys(window: Duration, database: Database? = nil, order: HotKeyOrder = .requests)
-    /// These entries of the node's ``CommandLog``.
+    /// Asks for the entries of the node's ``CommandLog`` that match the query.
     case slowCommands(SlowCommandQuery)
     /// The node's Redis connections that match the query.
     case clients(ClientQuery)
@@ -66,7 +67,8 @@ package enum NodeAnswer: Equatable, Sendable {
 
 /// The keys, the memory and the clients of one node.
 package struct NodeUsage: Equatable, Sendable {
-    /// Reads the memory, the commands and the clients, which only the host of the service knows.
+    /// A function that reads the memory use and the counts of commands and clients. The server
+    /// supplies it, because the service does not know these numbers.
     package typealias Source = @Sendable () -> NodeUsage
 
     package var memory = NodeMemory(byteCount: 0, limit: NodeMemory.Limit())

@@ -1,10 +1,11 @@
 import ClusterEngine
 package import EmberCluster
 
-/// What a use case returns: a change that has been checked, and is not made yet.
+/// A change to the cluster that has been validated but not made yet. It can be either shown as a
+/// dry run or committed.
 ///
-/// ``ClusterService/perform(on:_:)`` shows or commits it under a client's terms. A caller without
-/// terms calls ``commit()``.
+/// ``ClusterService/perform(on:_:)`` does one or the other, according to the options of the
+/// client's request. A caller without such options calls ``commit()``.
 package struct PlannedChange<Value> {
     /// Computes what the change would do. It may contact other nodes, so it runs only for a dry run
     /// and for a review of the risks.
@@ -20,7 +21,7 @@ package struct PlannedChange<Value> {
         steps = commit
     }
 
-    /// For a use case that has nothing to change, and knows its result.
+    /// Returns a change that does nothing, and whose result is `value`.
     static func unchanged(_ value: Value) -> Self { Self(plan: nil) { value } }
 
     /// A change whose dry run shows this blocker, and whose commit throws it.
@@ -42,7 +43,7 @@ package struct PlannedChange<Value> {
 }
 
 extension ClusterService {
-    /// The change that is one entry of the log.
+    /// Prepares a change that commits `command` as a single Raft log entry.
     ///
     /// - Parameter summary: The text for the plan and the audit log; nil to derive it from the
     ///   command.

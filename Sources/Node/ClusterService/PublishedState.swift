@@ -52,23 +52,25 @@ package final class PublishedState: Sendable {
     private let views = Atomic<UInt64>(1)
     private let coverageRule = Atomic<Bool>(false)
     private let openResponder = Mutex<Responder?>(nil)
-    /// Counts the views with new content; see ``ClusterView/hasSameContent(as:)``.
+    /// Signals each time the published cluster state changes in content; see
+    /// ``ClusterView/hasSameContent(as:)``.
     package let content = ChangeSignal()
     /// Remembers when this node first saw each finding.
     let findings = FindingHistory()
     /// The latest plans for the spec.
     let plans = PlanCache()
-    /// The changes of functions that clients have sent to this node.
+    /// The changes of function libraries that clients have requested through this node.
     let answeredChanges = AnsweredChanges()
     /// The load that this node has seen as the leader.
     let load = LoadMonitor()
-    /// The changes from view to view.
+    /// The journal of cluster events, which are derived by comparing successive published states.
     package let events = EventJournal()
     /// The slow and the very large commands of this node's clients.
     package let commandLog = CommandLog()
     /// Who may log in.
     package let access = AccessGate()
-    /// The routing, the lease and the released offsets.
+    /// What the I/O threads need to serve commands: the owner of each slot, the lease, and the
+    /// replication offsets up to which replies may be sent.
     package let serving: ServingState
 
     package init(view: ClusterView) {
@@ -104,7 +106,7 @@ package final class PublishedState: Sendable {
         set { loopbackOnly.store(newValue, ordering: .relaxed) }
     }
 
-    /// The latest report under this name; nil when there is none.
+    /// The latest report of this condition of the host; nil when there is none.
     package func condition(_ name: HostCondition.Name) -> HostCondition? {
         host.withLock { $0[name] }
     }
@@ -140,7 +142,7 @@ package final class PublishedState: Sendable {
         }
     }
 
-    /// Answers a question of another node, or the request of its client.
+    /// Answers another node's question, or a client request that it has forwarded.
     package func answer(_ request: ServiceRequest) async -> Result<ServiceReply, ClusterError> {
         do { return try await responder.reply(request) } catch { return .failure(error) }
     }
@@ -155,7 +157,7 @@ package final class PublishedState: Sendable {
 
     // MARK: Clients
 
-    /// What the clients of this node experience, for the control thread to report.
+    /// The problems that this node's clients currently experience. The control thread reports them.
     package var clientSymptoms: ClientProblem.Symptoms {
         ClientProblem.Symptoms(rawValue: symptoms.load(ordering: .relaxed))
     }
@@ -241,23 +243,25 @@ package final class PublishedState: Sendable {
 
     // MARK: Publishing
 
-    /// - Parameter clock: Returns milliseconds since 1970.
+    /// Starts recording cluster events. `clock` returns milliseconds since 1970.
     func keepEvents(clock: @escaping @Sendable () -> Int64) {
         state.withLock { events.begin(with: $0.view, clock: clock) }
     }
 
     package func publish(_ view: ClusterView, at now: Instant) {
-        // The routing comes first: a client that sees a new slot in a view may use it at once.
+        // Update the routing before publishing the view, because a client that sees a newly
+        // assigned slot in the view may use it at once.
         let former = self.view
         serving.follow(view, after: former)
         access.follow(view)
         let isNew = !view.hasSameContent(as: former)
         state.withLock { state in
             state.view = view
-            // Under the lock, so that a reader who has the view finds its events, and the reverse.
+            // Record the events under the lock, so that readers see a view and its events together.
             if isNew { events.note(view) }
             if requiresFullCoverage { serving.isHeldBack = !view.hasFullCoverage }
-            // Also under the lock: a client that has seen this view must not get an older reply.
+            // Increment under the lock too, so that a client that has seen this view cannot get a
+            // reply cached from an older one.
             views.wrappingAdd(1, ordering: .releasing)
             if isNew { content.advance() }
         }
@@ -265,18 +269,19 @@ package final class PublishedState: Sendable {
         resumeWaiters(view, at: now)
     }
 
-    /// - Parameter end: Until when commands wait if there is no lease.
+    /// Publishes the deadline of this node's lease. Without a valid lease, commands wait for a new
+    /// one until `end`.
     package func publishLease(until deadline: Instant, orWaitUntil end: Instant = .zero) {
         serving.publishLease(until: deadline, orWaitUntil: end)
     }
 
-    /// Nil until the RESP ports are open.
+    /// Where this process can connect to its own RESP ports; nil until they are open.
     package var listener: LocalListener? {
         get { localListener.withLock { $0 } }
         set { localListener.withLock { $0 = newValue } }
     }
 
-    /// Nil until the RESP ports are open.
+    /// This node's Redis connections; nil until the RESP ports are open.
     package var clients: (any NodeClients)? {
         get { localClients.withLock { $0 } }
         set { localClients.withLock { $0 = newValue } }
@@ -298,7 +303,7 @@ package final class PublishedState: Sendable {
         }
     }
 
-    /// The control thread has stopped, so there is nothing left to wait for.
+    /// Wakes all waiters. Call it when the control thread has stopped, and publishes nothing more.
     package func close() {
         let (view, waiters) = state.withLock { state in
             state.isClosed = true

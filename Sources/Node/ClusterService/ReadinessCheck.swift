@@ -186,7 +186,8 @@ package struct ReadinessCheck: Sendable {
                 ?? "the node is not joining another cluster")
     }
 
-    /// A rolling replacement must wait until each node has its role.
+    /// Fails while a node that joins its cluster by itself has no role yet. A rolling replacement
+    /// must wait for this check before it goes on to the next node.
     private static func formed(_ view: ClusterView) -> ReadinessCheck {
         let blocker = view.condition.notFormed
         return ReadinessCheck(
@@ -215,7 +216,7 @@ package struct ReadinessCheck: Sendable {
 }
 
 extension ClusterService {
-    /// Clients should use this node if each check is ok or advisory.
+    /// The checks of `/readyz`. Clients should use this node if each check is ok or advisory.
     package var readiness: [ReadinessCheck] { ReadinessCheck.all(self) }
 
     /// The only check that a restart fixes: no thread is stuck.

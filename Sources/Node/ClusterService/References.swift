@@ -29,7 +29,7 @@ package struct IdentifierPrefix: Hashable, Sendable {
     }
 }
 
-/// A client's name for a member.
+/// A way in which a client can refer to a member: `self`, a prefix of its id, or its address.
 package enum NodeReference: Hashable, Sendable {
     /// `self`: the node that has the request.
     case thisNode

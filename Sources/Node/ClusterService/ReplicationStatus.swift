@@ -15,9 +15,9 @@ package struct ReplicationStatus: Hashable, Sendable {
     package struct Replica: Hashable, Sendable {
         package let node: NodeID
         package let link: Link
-        /// The replica has executed everything up to here.
+        /// The offset in the replication stream up to which the replica has executed all writes.
         package let offset: UInt64
-        /// Bytes of effects that it lacks.
+        /// The number of bytes of the replication stream that the replica lacks.
         package let lagBytes: UInt64
         /// For how long the replica has been behind.
         package let lag: Duration
@@ -58,7 +58,7 @@ package struct ReplicationStatus: Hashable, Sendable {
         }
     }
 
-    /// A link that has ended.
+    /// A replication link between a primary and a replica that has been closed.
     package struct Ended: Hashable, Sendable {
         package let node: NodeID?
         package let reason: String
@@ -75,11 +75,13 @@ package struct ReplicationStatus: Hashable, Sendable {
     /// The id of the current history (the part of the stream that the current primary has written),
     /// as 40 hexadecimal digits. It is nil while the node has no complete copy of the data.
     package var historyID: String?
-    /// The id of the previous history, and the offset at which it ended.
+    /// The replication ID before ``historyID``, and the offset at which its part of the stream
+    /// ended.
     package var formerID: String?
     package var formerEnd: UInt64 = 0
-    /// ``Shard/primarySince`` of the primary that writes the present history, and
-    /// ``KeyOriginReport/origin`` of this node's data. Both are 0 while the node has no whole copy.
+    /// `historySince` is the revision at which the primary that writes this node's replication
+    /// stream took that role. `origin` is the same for the primary that began this data from an
+    /// empty store. Both are 0 while the node has no complete copy.
     package var historySince: Revision = 0
     package var origin: Revision = 0
     /// The end of this node's replication stream, in bytes.
@@ -99,7 +101,7 @@ package struct ReplicationStatus: Hashable, Sendable {
     package var partialSyncs = 0
     /// The time spent on full syncs to replicas that have completed.
     package var fullSyncTime = Duration.zero
-    /// Effects that this node has dropped, because a new primary lacked them.
+    /// Bytes of writes that this node has dropped, because a new primary lacked them.
     package var givenUpBytes: UInt64 = 0
 
     package init(shard: ShardID, offset: UInt64) {
@@ -114,7 +116,7 @@ package struct ReplicaComparison: Hashable, Sendable {
         package let node: NodeID
         package let keyCount: Int
         package let different: [HashSlot]
-        /// Why it could not be compared to the end; nil when it was.
+        /// Why the comparison with this replica did not finish; nil if it did.
         package let failure: String?
 
         package init(node: NodeID, keyCount: Int, different: [HashSlot], failure: String?) {
@@ -165,8 +167,8 @@ package protocol ShardReplicas: Sendable {
     /// Compares the store with those of all replicas that have a whole copy.
     func compare() async -> ReplicaComparison?
 
-    /// Moves keys to the target of their open slot. Returns when the replicas and the disks of both
-    /// shards have the change, or the time is over.
+    /// Moves keys to the target shard of a `CLUSTER SETSLOT` migration. Returns when the replicas
+    /// and the disks of both shards have the change, or after the timeout.
     func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome
 
     /// The keys that have changed since `position`, which comes from an earlier result. The call

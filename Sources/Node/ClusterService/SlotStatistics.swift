@@ -26,7 +26,8 @@ extension ClusterService {
     package func slotStatisticsOfCluster() async throws(ClusterError) -> (
         slots: [SlotStatistics], silent: [NodeID]
     ) {
-        // A silent primary may have been replaced by the time the query ends.
+        // Remember the primaries now, because one that does not answer may be replaced before the
+        // query ends.
         let asked = view.state.shards
         guard
             case .primaries(.statistics(let reports)) = try await control.call(.query(.statistics))

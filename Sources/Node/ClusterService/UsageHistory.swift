@@ -13,7 +13,8 @@ package struct UsageSample: Equatable, Sendable {
     /// A node keeps this many samples, which span five minutes.
     package static let countLimit = 31
 
-    /// An age instead of a timestamp, because the clocks of nodes and clients can differ.
+    /// How long ago the sample was taken. It is not a timestamp, because the clocks of nodes and
+    /// clients can differ.
     package let ageMilliseconds: Int
     /// The usage at that time, without the list of replicas.
     package let usage: NodeUsage

@@ -7,7 +7,7 @@ import Synchronization
 /// Publishes the ``AccessTable`` of this node, which follows from the log and from the node's
 /// bootstrap token (see "Access" in ClusterService/DESIGN.md). Any thread may use it.
 package final class AccessGate: Sendable {
-    /// The users and tokens of the log.
+    /// The users and tokens that are stored in the Raft log.
     private struct Decisions: Equatable {
         let cluster: ClusterID
         let revision: Revision
@@ -16,16 +16,17 @@ package final class AccessGate: Sendable {
     }
 
     private struct State {
-        /// Nil until this process has known its cluster.
+        /// The users and tokens in effect; nil until this process has learned its cluster's state.
         var decisions: Decisions?
-        /// Nil without a token file.
+        /// The hashes of the tokens in this node's bootstrap token file; nil without such a file.
         var bootstrapTokens: [SecretHash]?
         var hasClusterSecret = false
         var importPasswords: [String] = []
         /// Whether the cluster has denied admin rights to clients without credentials. It is
         /// remembered, so that a node does not become open by being removed from a closed cluster.
         var wasClosed = false
-        /// Milliseconds since 1970, of the latest view.
+        /// The wall-clock time of the latest cluster state, in milliseconds since 1970. Tokens
+        /// expire against it.
         var time: Int64 = 0
         var nextExpiry = Int64.max
         var table = AccessTable(
@@ -45,7 +46,8 @@ package final class AccessGate: Sendable {
     /// Whether the bus of this node refuses peers without the secret.
     var hasClusterSecret: Bool { state.withLock { $0.hasClusterSecret } }
 
-    /// Whether the log, or that of a former cluster, has closed this node.
+    /// Whether this node's cluster, or a former one, has denied admin rights to clients without
+    /// credentials.
     package var wasClosed: Bool { state.withLock { $0.wasClosed } }
 
     package var posture: AccessPosture {
@@ -71,7 +73,8 @@ package final class AccessGate: Sendable {
         state.withLock { $0.observers.append(observer) }
     }
 
-    /// To be called before any port is open. Only a cluster with a secret can have users.
+    /// Records whether this node has a cluster secret, which is required for having users. Call it
+    /// before any network port is open.
     package func configure(hasClusterSecret: Bool) {
         update { state in
             state.hasClusterSecret = hasClusterSecret
@@ -118,7 +121,8 @@ package final class AccessGate: Sendable {
         // the replay has reached that entry.
         let isAdmitted =
             view.remembered != nil || view.raft.applied.rawValue >= view.raft.selfID.rawValue
-        // A node that the planner has removed reads the log while it waits to rejoin.
+        // A node that the autopilot has removed still follows the Raft log while it waits to
+        // rejoin.
         let isFollowing =
             state.nodes[view.selfID] != nil || state.tombstones[view.selfID]?.mayReturn == true
         guard isFollowing, isAdmitted else { return known }
@@ -132,7 +136,7 @@ package final class AccessGate: Sendable {
             tokens: state.access.tokens)
     }
 
-    /// - Parameter change: Returns whether the table must be made again.
+    /// Runs `change` under the lock, and rebuilds the access table if it returns true.
     private func update(_ change: (inout State) -> Bool) {
         let observers: [@Sendable () -> Void] = state.withLock { state in
             guard change(&state) else { return [] }

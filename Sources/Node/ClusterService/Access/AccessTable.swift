@@ -8,11 +8,11 @@ package struct Login: Hashable, Sendable {
         /// The user needs no password.
         case none
         case password(SecretHash)
-        /// A token of the log, or the bootstrap token.
+        /// A token that is stored in the Raft log, or the bootstrap token.
         case token(SecretHash)
         case certificate
-        /// An open connection of `default` that was accepted in this cluster. See
-        /// ``AccessTable/session(of:)``.
+        /// A connection of the user `default` that was authenticated earlier, in the given cluster.
+        /// It stays valid when the password changes; see ``AccessTable/session(of:)``.
         case session(ClusterID?)
     }
 
@@ -50,7 +50,8 @@ package final class AccessTable: Sendable {
         var users = users
         var fallback = User.unrestricted(User.defaultName, isEnabled: isOpen && isKnown)
         fallback.needsNoPassword = true
-        // Whoever turns it on later must not make every anonymous client an admin by that.
+        // Give a disabled `default` no role. Otherwise enabling that user later would make every
+        // anonymous client an admin.
         if !isOpen { fallback.role = nil }
         let user = users[User.defaultName] ?? fallback
         users[user.name] = user

@@ -1,4 +1,4 @@
-// Who a client is, and whether it may do what it asks for. Both ports use these functions.
+// Authentication and authorization of clients, for both the HTTP API and the Redis port.
 
 package import EmberCluster
 import SecretHashing
@@ -9,7 +9,7 @@ package enum Authentication: Hashable, Sendable {
     case accepted(Login)
     /// The credentials are wrong. This does not reveal whether the user exists.
     case refused
-    /// The host has failed too often.
+    /// The attempt was not checked, because the client's host has failed to log in too often.
     case throttled(retryAfter: Duration)
 }
 
@@ -24,9 +24,9 @@ extension ClusterService {
         return attempt(by: FailureLimiter.Source(host: host(), user: "")) { nil }
     }
 
-    /// Checks a password. A token with the whole role of the user counts as one, and so does the
-    /// bootstrap token for the user `bootstrap`. While the host is throttled, the right password is
-    /// refused too.
+    /// Checks a password. A token is accepted as a password if it has its user's full role, and so
+    /// is the bootstrap token for the user `bootstrap`. While the host is throttled, the right
+    /// password is refused too.
     ///
     /// - Parameter host: The client's address, without its port.
     package func authenticate(
@@ -70,8 +70,8 @@ extension ClusterService {
     /// to name its caller reveals nothing.
     package var mayReadKeys: Bool { !caller.isNode && caller.principal.mayReadKeys }
 
-    /// The login for a token. The expiry is checked here too, because the table drops an expired
-    /// token only with the next view.
+    /// Returns the login for a token. The expiry is checked here too, because the access table
+    /// drops an expired token only when the next cluster state is published.
     private func login(token hash: SecretHash) -> Login? {
         let table = published.access.table
         if let expiry = table.token(withHash: hash)?.expiresAt, expiry <= wallMilliseconds() {

@@ -64,7 +64,8 @@ extension ClusterService {
         guard let user = try await stableState().access.users[request.user] else {
             throw .unknownUser(request.user)
         }
-        // The token of a user without a role is a password for the Redis port.
+        // A user without a role may still have a token, which serves as a password for the Redis
+        // port.
         let highest = user.role ?? .viewer
         guard request.role ?? highest <= highest else {
             let message =

@@ -28,7 +28,8 @@ package struct UserFields: Sendable {
 
     package init() {}
 
-    /// As in Redis, a user has either passwords or `nopass`.
+    /// Copies the fields that are set into `user`. As in Redis, a user has either passwords or
+    /// `nopass`.
     fileprivate func apply(to user: inout User) {
         let former = user
         if let isEnabled { user.isEnabled = isEnabled }
@@ -83,7 +84,8 @@ extension ClusterService {
             return plan
         } commit: { () throws(ClusterError) in
             do throws(ClusterError) { try await commit(command) } catch {
-                // Do not retry if the failed condition may be the client's own.
+                // Retry only after a concurrent change of the user. If the client has sent a
+                // precondition of its own, that may be the one that failed, so report the error.
                 guard case .preconditionFailed = error, context?.condition == nil else {
                     throw error
                 }
@@ -175,9 +177,9 @@ extension ClusterService {
 
     // MARK: Steps
 
-    /// Adds a disabled `default` to the users if only this node's token file disables it so far.
-    /// The log then records that with its first user, so that the cluster stays closed without the
-    /// file.
+    /// Adds a disabled user `default` to `users`, if so far only this node's bootstrap token file
+    /// disables it. It is then stored in the Raft log with the first user, so that the cluster
+    /// still refuses anonymous clients after the file is removed.
     func withDefault(_ users: [User], in state: ClusterState) -> [User] {
         guard let fallback = user(named: User.defaultName, in: state), fallback.revision == 0,
             !fallback.isEnabled, !users.contains(where: { $0.name == fallback.name })

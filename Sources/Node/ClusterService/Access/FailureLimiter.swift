@@ -5,7 +5,7 @@ import EmberCluster
 struct FailureLimiter {
     struct Source: Hashable {
         let host: String
-        /// Empty for bearer tokens.
+        /// The user whose password is tried; empty for bearer tokens.
         let user: String
     }
 
@@ -26,7 +26,7 @@ struct FailureLimiter {
 
     mutating func failed(_ source: Source, at now: Instant) {
         if debts.count >= Self.sourceLimit, debts[source] == nil {
-            // Keep the half that has failed most.
+            // The table is full. Keep the half of the sources that have failed most.
             let kept = debts.sorted { $0.value > $1.value }.prefix(Self.sourceLimit / 2)
             debts = Dictionary(uniqueKeysWithValues: kept.map { ($0.key, $0.value) })
         }

@@ -8,7 +8,7 @@ package struct ClientFilter: Hashable, Sendable {
     /// Bytes of the longest name that `CLIENT SETNAME` accepts.
     package static let textByteLimit = 1_024
 
-    /// As in `CLIENT ID`. Each node has its own numbers.
+    /// The connection's id, as `CLIENT ID` returns it. Ids are unique only within one node.
     package var id: UInt64?
     /// The client's `ip:port`.
     package var address: String?
@@ -112,9 +112,11 @@ package struct ClientQuery: Hashable, Sendable {
 /// The Redis connections of this node. Neither call waits for an I/O thread or for the keys, so
 /// both work while a slow command keeps the node busy.
 package protocol NodeClients: Sendable {
-    /// Takes some milliseconds with 10,000 connections.
+    /// Lists or groups the connections that match the query. It takes some milliseconds with 10,000
+    /// connections.
     func report(for query: ClientQuery) -> ClientReport
 
-    /// Returns when the connections are closed, or after ``ClosedClients/waitLimit``.
+    /// Closes the connections that match. Returns when they are closed, or after
+    /// ``ClosedClients/waitLimit``.
     func close(_ filter: ClientFilter) async -> ClosedClients
 }

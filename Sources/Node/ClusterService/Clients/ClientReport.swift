@@ -2,7 +2,8 @@
 package struct ClientUsage: Hashable, Sendable {
     /// Open connections.
     package var connectionCount = 0
-    /// The number of connections that match a ``ClientFilter/idleMin`` of ten seconds.
+    /// The number of connections that have been idle for ten seconds or more, as
+    /// ``ClientFilter/idleMin`` defines it.
     package var idleCount = 0
     package var commandsPerSecond = 0.0
     package var receivedBytesPerSecond = 0.0
@@ -14,7 +15,7 @@ package struct ClientUsage: Hashable, Sendable {
     package var unreadByteCount = 0
     /// The time since the last command. A group has the longest time of its connections.
     package var idleMilliseconds = 0
-    /// A group has the age of its oldest connection.
+    /// The time since the connection was opened. A group has the age of its oldest connection.
     package var ageMilliseconds = 0
 
     package init() {}
@@ -39,7 +40,7 @@ package struct ClientUsage: Hashable, Sendable {
 /// Connections that have a host, a name or a user in common. The rates include connections that
 /// have closed, so a client that connects for each request shows too.
 package struct ClientGroup: Hashable, Sendable {
-    /// A field is empty if the connections are not grouped by it.
+    /// The values that a group's connections share. A field is empty if they are not grouped by it.
     package struct Key: Hashable, Comparable, Sendable {
         package var host: String
         package var name: String

@@ -46,7 +46,7 @@ extension ClusterService {
     /// The number of groups that a dry run shows.
     private static let previewCount = 20
 
-    /// - Parameter node: Nil for all members.
+    /// Lists or groups the Redis connections of one member, or of all members if `node` is nil.
     package func clients(
         _ query: ClientQuery, of node: NodeID? = nil, in view: ClusterView
     ) async -> ClusterClients {
@@ -59,7 +59,8 @@ extension ClusterService {
         var wide = query
         wide.count = ClientQuery.countLimit
         var reports = await reports(wide, of: nodes, in: view)
-        // A node that had to cut its list may have left out its part of a leading group.
+        // A node that had to truncate its list may have omitted a group that is among the largest
+        // overall. Ask such nodes again for exactly those groups.
         let cut = reports.filter { $0.value.groups.count == wide.count }.keys.sorted()
         if !cut.isEmpty {
             wide.keys = wide.first(of: ClusterClients.sums(of: reports)).map(\.key)

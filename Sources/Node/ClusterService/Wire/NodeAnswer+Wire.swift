@@ -130,7 +130,8 @@ extension NodeMemory.Limit: WireCodable {
 }
 
 extension LinkedReplica: WireCodable {
-    /// Durations are converted through 64-bit nanoseconds, so a longer one would overflow.
+    /// The largest accepted duration in milliseconds. A longer one would overflow when it is
+    /// converted to 64-bit nanoseconds.
     private static var millisecondLimit: Int { Int.max / 1_000_000 }
 
     package func encode(into writer: inout WireWriter) {

@@ -6,7 +6,7 @@ import EmberCluster
 package import WireCodec
 
 extension NodeLatency: WireCodable {
-    /// More threads than a node can have.
+    /// The maximum length of a decoded list of threads. It is more than a node can have.
     private static var threadLimit: Int { 4_096 }
 
     package func encode(into writer: inout WireWriter) {

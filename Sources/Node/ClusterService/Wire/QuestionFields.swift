@@ -51,7 +51,8 @@ extension WireReader {
         try bool(field) ? amount(field) : nil
     }
 
-    /// Refuses negative numbers, and those that JSON cannot show: infinity and NaN.
+    /// Reads a floating-point number. It rejects negative numbers, and those that JSON cannot show:
+    /// infinity and NaN.
     mutating func real(_ field: StaticString, limit: Int = AnswerLimit.amount) throws(WireError)
         -> Double
     {
