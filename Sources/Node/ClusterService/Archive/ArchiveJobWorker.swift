@@ -5,14 +5,15 @@ import ClusterEngine
 import KeyArchive
 import RDBFormat
 
-/// A primary's work on the jobs of the archive: backups, verifications and restores (see "The
-/// archive" in KeyArchive/DESIGN.md). The primary does that work for its own slots, and reports
-/// them to the log. So the work follows a slot through moves and failovers.
+/// Runs a primary's share of backups, verifications and restores (see "The archive" in
+/// KeyArchive/DESIGN.md). Each primary handles the slots that it currently owns, and records the
+/// finished ones in the Raft log. So after a migration or a failover, the new owner of a slot
+/// continues the work.
 struct ArchiveJobWorker {
     let service: ClusterService
 
-    /// An interruption that lasts this many intervals is reported as a blocker of the job, and
-    /// slows the retries.
+    /// If the work stays interrupted for this many times ``ArchiveSettings/interval``, that is
+    /// reported as a blocker of the job, and retries slow down.
     private static let interruptionLimit = 5
     /// The minimum number of attempts before a job fails for lack of progress. One attempt at a
     /// large database can outlast ``ArchiveSettings/stallLimit`` while it makes steady progress.
@@ -55,9 +56,10 @@ struct ArchiveJobWorker {
         }
     }
 
-    /// Whether the failed attempt has made progress. A database is a single slot, so there only the
-    /// count of created keys shows progress. On a cache that count means nothing, because each
-    /// attempt creates the keys again that the last one has evicted.
+    /// Whether the failed attempt has made progress, which normally means that it has finished some
+    /// slots. A numbered database is a single slot, so a higher count of created keys is progress
+    /// too. That does not hold on a node that evicts keys, because each attempt recreates the keys
+    /// that the last one has evicted.
     private func hasAdvanced(_ job: ArchiveJob, since share: ArchiveShare) async -> Bool {
         let view = service.view
         let later = view.state.archiveJob(job.id)
@@ -68,7 +70,10 @@ struct ArchiveJobWorker {
         return await ownMemory()?.isCache != true
     }
 
-    /// - Returns: False for a short interruption, after which the work goes on at once.
+    /// Handles a failed attempt: fails the job if the error is permanent or has lasted too long,
+    /// and otherwise records it as a blocker.
+    ///
+    /// - Returns: False for a short interruption, which is not recorded and is retried at once.
     private func report(
         _ error: ArchiveError, of job: ArchiveJob, failingFor duration: Duration,
         mayGiveUp: Bool = true
@@ -114,8 +119,8 @@ struct ArchiveJobWorker {
         reader.checkpoint = { () throws(ArchiveError) in try requireWork(on: job, in: history) }
         reader.isVerified = job.record.isWriting
         let memory = await ownMemory()
-        // The free space on the disk is twice `diskRoom`, so the two spools (temporary files) leave
-        // at least half of it.
+        // The reader has two temporary files (spools). The free disk space is twice `diskRoom`, so
+        // with this limit they leave at least half of it free.
         reader.spoolByteLimit = (memory?.diskRoom ?? .max) / 2
         var counts = ArchiveCounts()
         if let request = job.request.restore, job.record.isWriting {
@@ -151,7 +156,7 @@ struct ArchiveJobWorker {
 
     // MARK: Backups
 
-    /// Writes one part of a backup, and reports it to the log.
+    /// Saves the keys of some slots as one part of a backup, and records that part in the Raft log.
     private func save(
         _ share: ArchiveShare, of job: ArchiveJob, in history: History, _ state: ClusterState,
         to archive: NodeArchive
@@ -234,7 +239,8 @@ struct ArchiveJobWorker {
         target.diskRoom = memory?.diskRoom ?? .max
         target.logByteCount = service.persistence?.status.byteCount ?? 0
         var memory = memory
-        // The keys are written under the `maxmemory` that the restore brings.
+        // If the restore also brings back the settings, use their `maxmemory`, because that limit
+        // applies when the keys are written.
         if request.takesSettings, memory != nil {
             do throws(ClusterError) {
                 let saved = try await service.savedState(of: request.reading).state.settings
@@ -250,7 +256,8 @@ struct ArchiveJobWorker {
             if !request.acceptsEviction(in: memory, by: mapping) {
                 target.memoryRoom = max(0, memory.limit.byteCount - memory.byteCount)
             } else if memory.limit.policy.hasPrefix("volatile") {
-                // The keys of an earlier attempt may be evicted too, so they do not count.
+                // Count the memory of existing keys as available, because those that an earlier
+                // attempt has restored can be evicted too.
                 target.memoryRoom = max(0, memory.limit.byteCount - memory.fixedByteCount)
                 target.evictsExpiringKeys = true
             }
@@ -265,7 +272,8 @@ struct ArchiveJobWorker {
         return target
     }
 
-    /// Reads the next batch while the data thread writes the one before it.
+    /// Restores the keys of these slots in batches. The next batch is read from the archive while
+    /// the previous one is being written to the store.
     private func restore(
         _ slots: SlotSet, by request: RestoreRequest, of job: ArchiveJob,
         from reader: ArchiveReader,
@@ -348,6 +356,8 @@ struct ArchiveJobWorker {
         if !written.isEmpty { try await report() }
     }
 
+    /// Writes one batch of restored keys to the store.
+    ///
     /// - Parameter retrying: Whether to retry a batch that the node cannot write now. Otherwise its
     ///   slots are restored again from their start, which is too much work for a whole database.
     private func write(
@@ -362,7 +372,8 @@ struct ArchiveJobWorker {
             } catch {
                 guard retrying, case .unavailable = error else { throw error }
                 // Give up this attempt if the disk is nearly full. The next attempt discards the
-                // spool, which may free all the space that the append-only log needs.
+                // restore's temporary file, which may free all the space that the append-only log
+                // needs.
                 if await ownMemory()?.isDiskTight == true { throw error }
                 _ = await report(error, of: job, failingFor: start.duration(to: service.now()))
             }
@@ -373,7 +384,8 @@ struct ArchiveJobWorker {
 }
 
 extension NodeMemory {
-    /// Whether the append-only log may refuse the next batches of a restore.
+    /// Whether the disk is so full that writing the next batches of a restore to the append-only
+    /// log may fail.
     fileprivate var isDiskTight: Bool { diskRoom ?? .max < 64 << 20 }
 }
 
@@ -390,15 +402,16 @@ extension ClusterView {
     fileprivate func share(of job: ArchiveJob?) -> ArchiveShare? {
         guard let job, let shard = ledShard, !state.isClosingSlots(job.id) else { return nil }
         var slots = job.remaining.intersection(state.slots.slots(of: shard))
-        // A backup must not save the half of a lost shard that has been restored so far.
+        // A backup skips the slots of a lost shard that is being recovered, because only some of
+        // their keys may be back yet.
         if job.request.backup != nil { slots = slots.subtracting(state.slotsInRecovery) }
-        // A restore waits until an open slot has closed. A backup saves open slots separately,
-        // below.
+        // Leave out open slots, whose keys are being moved one by one between two shards. A restore
+        // waits until the move has ended, and a backup saves them separately, below.
         if job.request.backup != nil || job.record.isWriting {
             for open in state.openSlots { slots.remove(open.slot) }
         }
-        // Resharding tools open slots in ascending order, and an opening aborts the copy from that
-        // slot on. So the upper half is saved first.
+        // Resharding tools move slots in ascending order, and starting to move a slot aborts the
+        // backup of that slot and the higher ones. So save the upper half of the slots first.
         if job.request.backup != nil, state.openSlots.contains(where: { $0.source == shard }) {
             slots = slots.subtracting(slots.first(slots.count / 2))
         }
@@ -406,7 +419,8 @@ extension ClusterView {
         guard job.request.backup != nil else { return nil }
         for open in state.openSlots where job.remaining.contains(open.slot) {
             guard let revision = state.revision(ofOpen: open.slot) else { continue }
-            // Keys move from the source to the target, so the source is read first.
+            // Save the source's keys of the slot before the target's, so that a key which moves in
+            // between is not missed.
             let isAtTarget = job.record.hasSourceHalf(of: open.slot, revision: revision)
             guard shard == (isAtTarget ? open.target : open.source) else { continue }
             return ArchiveShare(

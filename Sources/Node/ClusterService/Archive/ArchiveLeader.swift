@@ -4,20 +4,21 @@ import EmberCluster
 import KeyArchive
 import Synchronization
 
-/// The leader's state between two manifests.
+/// What the leader remembers between writing one manifest (the archive's index) and the next.
 private struct ManifestWriter {
     var number: UInt64?
-    /// The last manifest; nil until it was compared with the log.
+    /// The last manifest; nil until it has been read from the archive and checked against the Raft
+    /// log.
     var catalog: Catalog?
     /// Whether ``catalog`` must be written even if nothing changes.
     var isAdopted = false
-    /// The number of the manifest after which to sweep again. Only by then do the objects left by a
-    /// failed or interrupted manifest count as garbage.
+    /// Garbage is deleted again once the manifest with this number is written. Only then do the
+    /// objects left by a failed or interrupted manifest count as garbage.
     var sweepNumber: UInt64 = 0
-    /// The catalog when the location was last opened. A location that refuses writes is opened
-    /// again in each round, and is swept only if the catalog has changed since.
+    /// The catalog for which garbage was last deleted. While the archive refuses writes, its
+    /// catalog is reread in each round, and this avoids deleting garbage again each time.
     var swept: Catalog?
-    /// When the present trouble began.
+    /// When the archive's current problem began; nil if there is none.
     var troubleSince: Instant?
     /// When the catalog's time was last advanced.
     var passedAt: Instant?
@@ -39,7 +40,7 @@ private struct ManifestWriter {
 struct ArchiveLeader {
     let service: ClusterService
 
-    /// Trouble is reported when it has lasted for so many intervals.
+    /// A problem with the archive is reported after this many times ``ArchiveSettings/interval``.
     private static let troubleDelay = 3
 
     func run() async {
@@ -90,7 +91,7 @@ struct ArchiveLeader {
             let catalog = ArchiveMaintainer(service: service, archive: archive).revisedCatalog(),
             let revised = log.summary.revision(by: catalog)
         else { return }
-        // If the log refuses it, the next round tries again.
+        // A failed commit can be ignored, because the next round tries again.
         try? await service.commitForArchive(.archive(.revise(revised, by: number)))
     }
 
@@ -110,7 +111,8 @@ struct ArchiveLeader {
         if trouble != nil { writer.troubleSince = service.now() }
     }
 
-    /// - Returns: A divergence, or the trouble of a primary.
+    /// Runs one round: writes a manifest, ends finished jobs, and starts a backup if one is due.
+    /// Returns a problem to report: the archive has diverged, or a primary cannot upload.
     private func lead(as writer: inout ManifestWriter) async throws(ArchiveError) -> ArchiveTrouble?
     {
         let archive = try service.requireArchive()
@@ -122,8 +124,8 @@ struct ArchiveLeader {
             writer.swept = nil
             writer.writtenAt = service.now()
             var maintenance = ArchiveMaintenance(writer: number)
-            // Have the scrubber read the damaged object again. It may be recorded only in the log,
-            // and a listing would not reveal corrupted bytes.
+            // Have the scrubber (the background integrity check) reread an object that the Raft log
+            // records as damaged. The manifest may not say so, and a listing hides corrupted bytes.
             if let name = service.view.state.reportedDamagedObject { maintenance.suspect(name) }
             archive.state.withLock { [maintenance] in $0.maintenance = maintenance }
         }
@@ -145,7 +147,8 @@ struct ArchiveLeader {
             }
         }
         let (runs, trouble) = await surveyRuns()
-        // A verification that finishes during the write must wait for the next manifest to list it.
+        // Note which jobs are done before the manifest is written. A verification that finishes
+        // during the write is not in that manifest, and must wait for the next one.
         let finished = Set(
             service.view.state.archiveJobs.filter { $0.remaining.isEmpty }.map { $0.id })
         let catalog = try await writeManifest(with: runs, to: archive, as: &writer)
@@ -240,8 +243,8 @@ struct ArchiveLeader {
     private func writeManifest(
         with runs: [StreamRun], to archive: NodeArchive, as writer: inout ManifestWriter
     ) async throws(ArchiveError) -> Catalog {
-        // Read linearizably, so that the state has every job and slot move that the primaries' runs
-        // reflect, even if this leader has been deposed.
+        // Read linearizably, so that the state includes every job and slot move that preceded the
+        // segments which the primaries have reported, even if this leader has been deposed.
         guard
             let state = runs.isEmpty
                 ? service.view.state : try? await service.linearizableView().state
@@ -268,7 +271,7 @@ struct ArchiveLeader {
         if state.archive.isUnavailable, !writer.isAdopted, !state.hasArchiveReader,
             let expiry = last.expiry(for: state, at: retentionTime)
         {
-            // If the log refuses it, the next round tries again, or the manifest does the same.
+            // A failed commit can be ignored: the next round or manifest expires the same objects.
             try? await service.commitForArchive(.archive(.request(expiry)))
         }
         var next = last
@@ -301,8 +304,8 @@ struct ArchiveLeader {
         return next
     }
 
-    /// The age at which the last manifest is replaced although there is no news. While the
-    /// primaries defer their segments, another manifest would not even extend the window.
+    /// How long to wait before writing a new manifest although nothing has changed. While primaries
+    /// postpone their uploads, a new manifest would not even extend the restorable window.
     private func idleInterval(from last: Catalog, to next: Catalog, in state: ClusterState)
         -> Duration
     {
@@ -313,7 +316,8 @@ struct ArchiveLeader {
         return usual + interval
     }
 
-    /// Prunes the catalog, unless it breaks an invariant before or afterwards.
+    /// Drops expired data from the catalog, unless the catalog is inconsistent before or
+    /// afterwards.
     private func applyRetention(
         to catalog: inout Catalog, for state: ClusterState, at time: Int64, in archive: NodeArchive
     ) {
@@ -354,8 +358,8 @@ struct ArchiveLeader {
             var index = BackupIndex(job.id, of: state.id, state: saved(state))
             index.startedAt = job.job.createdAt
             index.finishedAt = catalog.time
-            // An open slot is saved in two halves. Leave out a source half whose target half is
-            // missing.
+            // A slot that is being moved key by key is saved in two parts, one by each shard. Leave
+            // out the source's part if the target's is missing.
             index.parts = job.record.parts.filter {
                 $0.slots.intersection(job.record.pending).isEmpty
             }
@@ -369,15 +373,16 @@ struct ArchiveLeader {
     ) async throws(ArchiveError) {
         let revision = max(state.access.revision, state.functions.revision, state.settings.revision)
         guard state.archivesStreams, catalog.needsState(of: revision) else { return }
-        // Date the state after the end of the window, even if the leader's clock is behind the
-        // primaries'. Otherwise times that are already restorable would get another state.
+        // Date this snapshot of users, functions and settings after the end of the restorable
+        // window, even if the leader's clock is behind. Otherwise it would change what a restore to
+        // an already restorable time brings back.
         var time = max(catalog.time, catalog.recordedWindow.last.map { $0.end + 1 } ?? .min)
         // A change that came just before a restore point belongs to that point.
         for pending in state.archive.pending where pending.index > revision {
             if case .createPoint(let point) = pending.request { time = min(time, point.time) }
         }
-        // Each backup causes the same state to be listed again. It must not get an earlier time
-        // than before, or it would hide older states.
+        // Each backup lists the same snapshot again. It must not get an earlier time than before,
+        // or it would hide older snapshots.
         if let last = catalog.states.last, last.revision == revision { time = max(time, last.time) }
         let listed = ListedState(
             service.control.randomNumber(), after: catalog.number, revision: revision, at: time)
@@ -445,8 +450,8 @@ struct ArchiveLeader {
 }
 
 extension ArchiveSummary {
-    /// This summary, updated from the catalog; nil if nothing changes, or if the catalog is that of
-    /// another manifest.
+    /// Returns a copy of this summary that is updated from the catalog; nil if nothing changes, or
+    /// if the catalog is that of another manifest.
     fileprivate func revision(by catalog: Catalog) -> ArchiveSummary? {
         var revised = self
         revised.revise(to: catalog.summary)
@@ -463,7 +468,8 @@ extension ClusterView {
 }
 
 extension ClusterState {
-    /// The object that ``ArchiveSummary/damage`` names.
+    /// The name of the damaged archive object, extracted from the text of
+    /// ``ArchiveSummary/damage``.
     fileprivate var reportedDamagedObject: String? {
         let folder = ArchiveNames(of: id).folder
         return archive.summary.damage?.split(separator: " ").first { $0.hasPrefix(folder) }

@@ -5,10 +5,10 @@ import KeyArchive
 import RDBFormat
 import Synchronization
 
-/// The leader's work on the location, beside the ``ArchiveLeader`` that writes the manifests (see
-/// "The archive checks itself" in KeyArchive/DESIGN.md). It deletes garbage, merges segments, and
-/// checks that the listed objects can be read. Each has a task of its own, because each can take
-/// minutes.
+/// Maintains the archive's bucket or directory on the leader, while ``ArchiveLeader`` writes the
+/// manifests (see "The archive checks itself" in KeyArchive/DESIGN.md). It deletes garbage, merges
+/// segments, and checks that the listed objects can be read (scrubbing). Each of these has its own
+/// task, because each can take minutes.
 struct ArchiveMaintainer {
     let service: ClusterService
     let archive: NodeArchive
@@ -16,8 +16,8 @@ struct ArchiveMaintainer {
     /// The scrubber's rate limit for routine reads, in bytes per second. It does not apply to
     /// objects that are suspected of damage.
     private static let scrubByteRate = 32 << 20
-    /// After an outage, the scrubber waits this many intervals, so that a manifest can first list
-    /// the objects that were delayed.
+    /// After an outage of the archive, the integrity check waits this many times
+    /// ``ArchiveSettings/interval``, so that a manifest can first list the delayed uploads.
     private static let scrubDelay = 15
 
     func run() async {
@@ -35,9 +35,9 @@ struct ArchiveMaintainer {
         }
     }
 
-    /// The last manifest, without what the log has removed since. Nil unless `writer` is the
-    /// current writer, its manifest is up to date, and the archive is neither diverged nor being
-    /// reset.
+    /// Returns the last manifest, without the entries whose removal the Raft log has recorded
+    /// since. Nil unless `writer` still identifies the leader that writes the manifests, its
+    /// manifest is up to date, and the archive is neither diverged nor being reset.
     private func catalog(maintainedBy writer: UInt64) -> Catalog? {
         let view = service.view
         let log = view.state.archive
@@ -53,7 +53,8 @@ struct ArchiveMaintainer {
         return catalog(maintainedBy: writer) != nil
     }
 
-    /// This node's answer to ``ArchiveQuestion/damage``.
+    /// Answers ``ArchiveQuestion/damage``: returns the catalog with the results of this leader's
+    /// integrity checks, if they differ from what the last manifest records.
     func reportUnrecordedDamage() -> ArchiveAnswer {
         let maintenance = archive.state.withLock { $0.maintenance }
         guard let writer = maintenance.writer,
@@ -85,7 +86,7 @@ struct ArchiveMaintainer {
         service.isRunning && service.view.state.archive.writers.last == writer
     }
 
-    /// Runs a chore, unless it has failed a short while ago, and notes how it has ended.
+    /// Runs a maintenance task, unless it has failed a short while ago, and records the outcome.
     ///
     /// - Parameter work: Returns the errors of the objects that it could not read.
     /// - Returns: Whether it has run to its end.
@@ -116,8 +117,9 @@ struct ArchiveMaintainer {
 
     /// Removes the objects that no manifest lists any more.
     ///
-    /// Only the current writer may do that. A reset lists deleted backups again if their objects
-    /// still exist, and a former leader would delete them as garbage according to its old catalog.
+    /// Only the leader that currently writes the manifests may do that. A reset of the archive
+    /// lists deleted backups again if their objects still exist, and a former leader would delete
+    /// them as garbage according to its old catalog.
     private func sweep() async {
         while service.isRunning {
             await service.control.sleep(for: archive.settings.interval)
@@ -149,8 +151,8 @@ struct ArchiveMaintainer {
             let garbage = page.filter(catalog.isGarbage)
             cursor = page.last
             guard !garbage.isEmpty else { continue }
-            // If somebody has put an older copy of the archive in its place, all of that copy would
-            // look like garbage.
+            // Check that the archive still has this manifest. If somebody has replaced the archive
+            // with an older copy, all of that copy would appear to be garbage.
             guard try await archive.location.has(catalog) else { return }
             guard let writer, self.catalog(maintainedBy: writer) != nil else {
                 return archive.state.withLock { $0.requestSweep(of: folder) }
@@ -194,7 +196,8 @@ struct ArchiveMaintainer {
             }
             if hasRecovered || !suspects.isEmpty { dueAt = service.now() }
             if dueAt <= service.now(), let catalog = catalog(maintainedBy: writer) {
-                // No further objects are chosen while the reads are behind.
+                // While objects from earlier rounds are still waiting to be read, use an empty time
+                // range, so that no more are added.
                 let end = scrubber.hasSamples ? sampledUntil : service.wallMilliseconds()
                 let times = min(sampledUntil, end)..<end
                 await attempt(.scrubbing) { () throws(ArchiveError) in

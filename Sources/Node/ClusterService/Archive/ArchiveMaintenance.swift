@@ -1,7 +1,8 @@
 import EmberCluster
 import KeyArchive
 
-/// The state that the manifest loop shares with the tasks that maintain the location.
+/// The state that the leader's loop for writing manifests shares with the background tasks that
+/// check, merge and delete the archive's objects.
 struct ArchiveMaintenance {
     /// A maintenance task. Its raw value is the start of the error message when it fails.
     enum Chore: String, CaseIterable {
@@ -33,7 +34,8 @@ struct ArchiveMaintenance {
     var suspects: [String] = []
     /// When the archive location last failed; nil once a check has been started for that outage.
     var outageAt: Instant?
-    /// The invariant that the last attempt at a manifest has broken.
+    /// Describes the inconsistency that was found in the catalog during the last attempt to write a
+    /// manifest; nil if there was none.
     var violation: String?
     /// Reports of outages by other nodes are ignored until then.
     private var quietUntil: Instant?
@@ -41,7 +43,8 @@ struct ArchiveMaintenance {
 
     init(writer: UInt64? = nil) { self.writer = writer }
 
-    /// A clause for ``ArchiveSummary/maintenanceError``. A single failure is not worth a finding.
+    /// The text for ``ArchiveSummary/maintenanceError``, or nil. A task that has failed only once
+    /// is not reported.
     var error: String? {
         if let violation { return "\(Catalog.inconsistency): \(violation)" }
         let repeated = Chore.allCases.compactMap { failures[$0] }.first(where: \.isRepeated)
@@ -58,8 +61,8 @@ struct ArchiveMaintenance {
         failures[chore, default: Failure(message: message, retryAt: retryAt)].retryAt = retryAt
     }
 
-    /// Stops reporting the failures of chores. Called when the leader could not write a manifest,
-    /// which has a finding of its own and explains those failures.
+    /// Stops reporting the failures of maintenance tasks. Called when the leader could not write a
+    /// manifest, which has a finding of its own and explains those failures.
     mutating func excuseFailures() {
         for chore in Chore.allCases { failures[chore]?.isRepeated = false }
     }

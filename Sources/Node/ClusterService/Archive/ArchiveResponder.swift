@@ -10,7 +10,8 @@ import Synchronization
 struct ArchiveResponder {
     let service: ClusterService
 
-    /// The longest that a restore point pauses writes, which matters if a node fails in the middle.
+    /// The longest that a primary pauses writes while a restore point is created. Writes then
+    /// resume even if the node that creates the restore point has failed.
     static let pauseLimit = Duration.milliseconds(500)
 
     func answer(_ question: ArchiveQuestion) async -> ArchiveAnswer {
@@ -70,7 +71,8 @@ struct ArchiveResponder {
         }
     }
 
-    /// This node's answer to ``ArchiveQuestion/run``.
+    /// Answers ``ArchiveQuestion/run``: reports the segments that this primary has uploaded, or why
+    /// it cannot upload any.
     private func reportRun() -> ArchiveAnswer {
         guard let archive = service.archive else {
             return .run(nil, trouble: "the node was started without --archive-url")

@@ -6,12 +6,14 @@ package import EmberCluster
 import KeyArchive
 
 extension ClusterService {
-    /// The leader of a new cluster turns the archive on within this time.
+    /// How long a request waits for the leader to start the archive, in a new cluster or after a
+    /// reset.
     private static let openingTimeout = Duration.seconds(5)
 
-    /// The view on which a change of the archive is planned.
+    /// Returns the view of the cluster for planning a change of the archive. The caller must be an
+    /// admin.
     ///
-    /// - Throws: Why the cluster has no archive.
+    /// - Throws: An error with the reason if the cluster has no archive.
     func archiveView() async throws(ClusterError) -> ClusterView {
         try authorize(.admin)
         let view = try await viewToPlanOn()
@@ -119,7 +121,8 @@ extension ClusterService {
             """)
     }
 
-    /// The points of the last manifest, with the changes that the log has for the next one.
+    /// Returns the restore points in the last manifest, adjusted by the creations and deletions
+    /// that the Raft log holds for the next manifest.
     private func restorePoints(in state: ClusterState) async throws(ClusterError) -> [RestorePoint]
     {
         let catalog = try await catalog(of: nil)
@@ -278,8 +281,8 @@ extension ClusterService {
 
     private func lacksManifests(of state: ClusterState) async -> Bool {
         guard let archive, state.archive.trouble?.kind == .diverged else { return false }
-        // An error does not show that the manifests are missing, as they are in an empty mount
-        // point.
+        // Return true only if the archive is readable and has no manifest, as with an empty mount
+        // point. A read error proves nothing.
         do { return try await archive.location.lastManifest(of: state.id) == nil } catch {
             return false
         }
@@ -287,7 +290,8 @@ extension ClusterService {
 }
 
 extension ArchiveState {
-    /// Whether a leader has written a manifest, or has said why it cannot.
+    /// Whether the archive has finished starting up: it is on, and a leader has either written a
+    /// manifest or reported why it cannot.
     fileprivate var isOpened: Bool {
         isOn && (summary.manifest > 0 && !adoptsLocation || trouble != nil)
     }
@@ -330,7 +334,7 @@ extension ClusterState {
 }
 
 extension ClusterError {
-    /// The archive cannot do the work now.
+    /// Returns the error for a request that is blocked because the archive is unavailable.
     static func archiveUnavailable(_ message: String, at subject: String = "cluster:-") -> Self {
         .blocked(by: .archiveUnavailable, of: subject, message: message)
     }

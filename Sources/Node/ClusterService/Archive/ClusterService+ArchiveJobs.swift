@@ -5,12 +5,14 @@ import ClusterEngine
 package import EmberCluster
 package import KeyArchive
 
-/// A restore as a client asks for it. Its moment is not resolved yet.
+/// A restore as a client asks for it, before the requested time has been resolved to a backup and
+/// the archived writes to replay.
 package struct KeyRestoreRequest: Sendable {
     package let moment: RestoreMoment
     package var cluster: ClusterID?
     package var policy = RestorePolicy()
-    /// Whether a lost cluster is recovered. A nil ``cluster`` then means the only other one.
+    /// Whether this restore recovers a lost cluster. If ``cluster`` is nil, it then reads from the
+    /// only other cluster that has written to the archive.
     package var isClusterRecovery = false
     /// Writes Unix milliseconds for a message, in a form that the client can send back.
     package var timeText: @Sendable (Int64) -> String = { "\($0)" }
@@ -38,7 +40,7 @@ extension ChangePlan {
     /// The keys that a restore would write.
     package struct RestorePreview: Hashable, Sendable {
         package let request: RestoreRequest
-        /// Empty unless the shards are restored to different times.
+        /// The time to which each shard is restored. Empty if it is the same for all shards.
         package var shards: [ShardMoment] = []
         /// The slots whose keys have been counted completely.
         package var slots = SlotSet()
@@ -60,8 +62,8 @@ extension ClusterService {
             restore.database = try await mapping(of: request, in: state).database
             restore.keptToken = earlier.keptToken
             restore.isOfPartialBackup = earlier.isOfPartialBackup
-            // Keep the parts (users, functions, settings) that the first request got by default
-            // because the cluster was empty then.
+            // The first attempt may have included users, functions and settings by default, because
+            // the cluster was empty then. Keep them, so that the retry is the same request.
             let policy = request.policy
             restore.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
             return ArchiveRequest(.restore(restore))
@@ -111,8 +113,8 @@ extension ClusterService {
         return try request.policy.mapping(from: source, to: target)
     }
 
-    /// The request to replay a moment without writing its keys. A job that has the same idempotency
-    /// key keeps its moment.
+    /// Builds the request to verify a point in time, which replays the archive without writing any
+    /// keys. A retry with the same idempotency key verifies the same time as the first attempt.
     package func verification(
         at moment: RestoreMoment, in cluster: ClusterID?
     ) async throws(ClusterError) -> ArchiveRequest {
@@ -246,7 +248,8 @@ extension ArchiveRequest: ServedJob {
         let isWriting = running.record.isWriting
         var found = view.blockers(
             in: running.remaining, writes: isWriting, waitsForOpenSlots: isWriting)
-        // A backup also reads the target's half of an open slot.
+        // A backup of a slot that is being moved key by key also needs the target shard, which has
+        // some of the keys.
         for open in state.openSlots where backup != nil && running.remaining.contains(open.slot) {
             let other = state.shards[open.target].flatMap { view.blocker(in: $0, to: "operation") }
             if let other, !found.contains(other) { found.append(other) }

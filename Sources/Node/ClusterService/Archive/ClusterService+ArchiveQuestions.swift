@@ -14,9 +14,9 @@ extension ClusterService {
 
     // MARK: Restore points
 
-    /// Marks one consistent moment in the streams of all shards. First all primaries pause writes,
-    /// and then each writes a mark and resumes. So no write before a mark can depend on a write
-    /// after another shard's mark.
+    /// Writes a marker into the replication stream of every shard, so that the markers form one
+    /// consistent moment. First all primaries pause writes, and then each writes its marker and
+    /// resumes. So no write before a marker can depend on a write after another shard's marker.
     ///
     /// - Throws: ``ClusterError/notReady(_:)``, which names a primary that does not take part.
     func cutAllStreams() async throws(ClusterError) -> [StreamCut] {
@@ -53,7 +53,8 @@ extension ClusterService {
 
     // MARK: Dry runs
 
-    /// Writes an object, has all members read it, and removes it.
+    /// Tests that all nodes use the same archive: writes an object, has each node read it, and
+    /// removes it.
     ///
     /// - Returns: The members that cannot read it, with the reason. One that is down is left out.
     ///   Also the error of the removal, if that has failed.
@@ -75,7 +76,8 @@ extension ClusterService {
         return (blockers, nil)
     }
 
-    /// Has each primary count what the restore would change, for ``ArchiveQuestion/previewTime``.
+    /// Asks each primary to count the keys that the restore would change. Counting stops after
+    /// ``ArchiveQuestion/previewTime``.
     ///
     /// - Returns: The counts of each shard that has answered, and the slots that they cover.
     /// - Throws: The first error of a primary, such as a damaged object.

@@ -15,7 +15,8 @@ package enum RestoreMoment: Hashable, Sendable {
     case time(Int64)
     /// The latest time to which all shards can be restored: the end of the restorable window.
     case latest
-    /// Each shard as far as its own data goes, which can be beyond the window.
+    /// The latest time that the archive has for each individual shard, which can be after the end
+    /// of the restorable window.
     case latestPerShard
     /// Like ``latestPerShard``, unless a complete backup is newer than the window.
     case newest
@@ -23,7 +24,8 @@ package enum RestoreMoment: Hashable, Sendable {
 }
 
 extension ClusterService {
-    /// How many idle intervals a request for the present moment waits for the archive to reach it.
+    /// How long a request waits for the archive to catch up with the present, as a multiple of
+    /// ``ArchiveSettings/idleInterval``.
     private static let catalogWait = 3
     private static let outsideWindow = ClusterError.invalidArgument(
         pointer: "/at",
@@ -32,9 +34,9 @@ extension ClusterService {
             can be restored
             """)
 
-    /// Runs work on the location.
+    /// Calls `work` with this node's archive, and converts its errors to ``ClusterError``.
     ///
-    /// - Throws: ``ClusterError/archiveIsOff`` on a node without one.
+    /// - Throws: ``ClusterError/archiveIsOff`` if this node has no archive configured.
     func withArchive<Value>(
         _ work: (NodeArchive) async throws(ArchiveError) -> Value
     ) async throws(ClusterError) -> Value {
@@ -45,8 +47,9 @@ extension ClusterService {
         }
     }
 
-    /// Notifies the leader's scrubber if the location was unavailable, or if the error names an
-    /// object of this cluster. Should the message get lost, the scrubber finds out in its own time.
+    /// Asks the leader to check the archive's integrity if the archive was unavailable, or if the
+    /// error names an object of this cluster. If the message is lost, the leader's periodic check
+    /// finds the problem later.
     func notifyScrubber(of error: ArchiveError) async {
         let view = view
         if let name = error.damagedObject { suspect(foreignObject: name) }
@@ -104,7 +107,8 @@ extension ClusterService {
         return catalog?.applyingRemovals(of: state)
     }
 
-    /// The leader's catalog, if its scrubber has verdicts that no manifest has yet.
+    /// Asks the leader for its catalog with the latest results of its integrity checks; nil if the
+    /// last manifest already has them all.
     private func catalogWithUnrecordedDamage() async -> Catalog? {
         let view = view
         guard let leader = view.leader?.id else { return nil }
@@ -126,14 +130,16 @@ extension ClusterService {
         }
     }
 
-    /// Has the primaries write the segments that they have deferred. It does not wait for those.
+    /// Asks the primaries to upload their pending writes to the archive now, without waiting for
+    /// `archive_interval_ms`. It does not wait for the uploads.
     private func askPrimariesToCatchUp() async {
         let view = view
         guard view.state.settings.longArchiveInterval != nil else { return }
         _ = await survey(.archive(.catchUp), of: view.state.shards.map(\.primary), in: view)
     }
 
-    /// Finds the backup and the marks of a moment.
+    /// Works out what a restore to `moment` must read: the backup to load, and the position in each
+    /// shard's archived writes at which the replay stops.
     ///
     /// - Parameters:
     ///   - cluster: The cluster that wrote the archive; nil for this cluster.
@@ -198,8 +204,8 @@ extension ClusterService {
         return needsState && catalog.state(at: latest.time)?.damage != nil ? common : latest
     }
 
-    /// Waits for a manifest whose window reaches the time, if this cluster's archive is merely
-    /// behind. Otherwise returns `known`.
+    /// If `time` is too recent for this cluster's archive, waits for a manifest whose restorable
+    /// window includes it. Otherwise returns `known`.
     private func catalog(
         _ known: Catalog, reaching time: Int64
     ) async throws(ClusterError) -> Catalog {
@@ -219,6 +225,8 @@ extension ClusterService {
         return found
     }
 
+    /// Creates the reader that loads a backup and replays the archived writes after it.
+    ///
     /// - Parameter request: Nil to get the keys as the backup has them.
     func reader(
         of reading: ArchiveReading, for request: RestoreRequest? = nil, in archive: NodeArchive,
@@ -293,8 +301,8 @@ extension Catalog {
 }
 
 extension SettingsChange {
-    /// The change that restores those of the saved settings that belong to the data. Parameters
-    /// that the saved settings do not name stay as they are.
+    /// Creates the settings change with which a restore brings back the saved settings that concern
+    /// the data. Parameters that the saved settings do not name stay as they are.
     init(restoring settings: ClusterSettings) {
         self.init(parameters: settings.parameters.mapValues { $0 })
         for setting in ClusterSetting.all where setting.isRestored {

@@ -43,8 +43,9 @@ extension ClusterService {
 
     /// The cluster whose archive the request reads; nil for this one.
     ///
-    /// A recovery takes the only other cluster of the location. The newest of several may be a
-    /// failed first attempt at a new cluster, so the operator must choose among them.
+    /// The recovery of a lost cluster defaults to the only other cluster in the archive. If there
+    /// are several, the operator must choose, because the newest may be a failed first attempt at a
+    /// replacement cluster.
     package func source(of request: KeyRestoreRequest) async throws(ClusterError) -> ClusterID? {
         guard request.isClusterRecovery, request.cluster == nil else { return request.cluster }
         let others = try await archivedClusters().filter { $0 != view.state.id }

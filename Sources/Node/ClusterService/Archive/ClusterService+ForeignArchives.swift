@@ -8,7 +8,7 @@ package import EmberCluster
 package import KeyArchive
 import Synchronization
 
-/// What one node has found in the archives of other clusters.
+/// The results of this node's integrity checks of archives that other clusters have written.
 struct ForeignChecks {
     /// The most entries in ``suspects``. The oldest are dropped first.
     private static let suspectLimit = 64
@@ -24,7 +24,8 @@ struct ForeignChecks {
 }
 
 extension ClusterService {
-    /// Like ``catalog(of:)``, but the objects of another cluster are checked first.
+    /// Returns a cluster's last manifest, like ``catalog(of:)``. For another cluster, it first
+    /// checks which of the listed objects are missing or damaged.
     ///
     /// - Parameter isFresh: If false, a check within the scrubber's interval is enough.
     package func checkedCatalog(
@@ -57,7 +58,7 @@ extension ClusterService {
         return catalog
     }
 
-    /// Has the next check read the object, if it belongs to another cluster.
+    /// Queues an object to be read in the next integrity check, if it belongs to another cluster.
     func suspect(foreignObject name: String) {
         guard !name.hasPrefix(ArchiveNames(of: view.state.id).folder) else { return }
         archive?.state.withLock { $0.foreignChecks.suspect(name) }
@@ -80,12 +81,12 @@ extension ClusterService {
 
 /// Archived writes that a restore does not get, because an object is damaged.
 struct LossByDamage {
-    /// Nil if all shards are restored to the same time.
+    /// The shard that loses the writes; nil if all shards are restored to the same time.
     var shard: ShardID?
     /// The time that the restore gets, and the time that it would get without the damage.
     let time: Int64
     let recordedTime: Int64
-    /// A clause that names the object.
+    /// The text that names the damaged object, for use in a message.
     let cause: String
 
     func risk(of subject: String, timeText: (Int64) -> String) -> Risk {

@@ -66,7 +66,8 @@ extension ClusterService {
         if request.isPerShard { plan.restore?.shards = catalog?.moments(of: request.reading) ?? [] }
     }
 
-    /// Adds the counts of the primaries, and says if the keys do not fit or if there are none.
+    /// Adds the primaries' key counts to the plan, and reports if the keys would not fit in memory
+    /// or if there are none to restore.
     private static func add(
         _ found: [ShardCounts], of request: RestoreRequest, by mapping: KeyMapping,
         memory: [NodeID: NodeMemory], in state: ClusterState, to plan: inout ChangePlan
@@ -96,8 +97,9 @@ extension ClusterService {
         plan.restore = whole
     }
 
-    /// Refuses a database that the cluster lacks, and names those that are left out. What the plan
-    /// does not find in time, the job's verification refuses.
+    /// Blocks the restore if the backup has a database number that this cluster lacks, and warns of
+    /// databases that would be left out. The scan has a time limit, so a database that it misses is
+    /// refused later, when the restore verifies its data.
     private func checkDatabases(
         of reading: ArchiveReading, by mapping: KeyMapping, in state: ClusterState,
         into plan: inout ChangePlan
@@ -121,7 +123,8 @@ extension ClusterService {
                             """))
                 }
             } catch {
-                // The count of the keys, or the verification, names a damaged object.
+                // Ignore a damaged object here. It is reported when the keys are counted, or when
+                // the restore verifies its data.
                 guard case .blocked = error else { throw error }
             }
         }
@@ -131,7 +134,8 @@ extension ClusterService {
         }
     }
 
-    /// Adds what ``takeOver(for:of:)`` will do, as if the caller did it now.
+    /// Adds to the plan what restoring the users, functions and settings would do, as if the caller
+    /// changed them now. ``takeOver(for:of:)`` does the actual work.
     ///
     /// - Returns: The settings under which the keys are written.
     private func planTakeover(
@@ -218,13 +222,14 @@ extension ArchiveCounts {
     }
 }
 
-/// The keys of a restore are estimated not to fit below the `maxmemory` of a primary.
+/// Describes a primary on which the restored keys are estimated to exceed `maxmemory`.
 private struct Shortage {
     let shard: ShardID
     let memory: NodeMemory
     private let neededByteCount: Int
 
-    /// Nil if the keys fit. A key that replaces another one counts as needing no more memory.
+    /// Estimates the memory that the restored keys need, and returns nil if they fit. A key that
+    /// replaces another one counts as needing no more memory.
     ///
     /// - Parameter scale: All keys of the shard, divided by those that were counted.
     init?(of counts: ArchiveCounts, times scale: Double, at shard: ShardID, _ memory: NodeMemory) {
@@ -250,12 +255,14 @@ private struct Shortage {
 }
 
 extension RestoreRequest {
-    /// Whether the primary with this memory may get more keys than fit, and evicts the excess.
+    /// Whether the restore may write more keys than fit on this primary, and let it evict the
+    /// excess.
     func acceptsEviction(in memory: NodeMemory, by mapping: KeyMapping) -> Bool {
         allowsEviction && mayEvict(by: mapping) && memory.isCache
     }
 
-    /// A blocker with its remedies, or a warning if the restore may well succeed.
+    /// Reports a shortage of memory: as a blocker with its remedies, or as a warning if the restore
+    /// may well succeed.
     fileprivate func risk(
         of shortage: Shortage, by mapping: KeyMapping, in state: ClusterState
     ) -> Risk {
@@ -301,7 +308,8 @@ extension Catalog {
     /// milliseconds. Healthy shards reach the archive within a few seconds of each other.
     private static let shardLeadLimit: Int64 = 10_000
 
-    /// Says why ``window`` is shorter than the recorded window, as a clause for a message.
+    /// Describes the damage that makes a part of the recorded window unrestorable, for use in a
+    /// message.
     var causeOfHiddenTimes: String {
         guard let backup = backups.last(where: \.isDamaged) else {
             return damage.last?.message ?? "an object in the archive is damaged"
@@ -370,7 +378,8 @@ extension Catalog {
         return doubts + doubtsAboutLostShards(in: request)
     }
 
-    /// A flush just before the moment, unless it has removed only keys that the restore leaves out.
+    /// Finds a `FLUSHALL` or `FLUSHDB` just before the restore time, which suggests that the client
+    /// has chosen too late a time. A flush of keys that the restore leaves out is ignored.
     private func recentFlush(
         ofKeysIn request: RestoreRequest, _ state: ClusterState
     ) -> (shard: ShardID, time: Int64)? {

@@ -1,5 +1,5 @@
-// A node's part in the archive (see "The archive" in KeyArchive/DESIGN.md) needs a location, and
-// its shard's stream.
+// What a node needs to take part in archiving (see "The archive" in KeyArchive/DESIGN.md): access
+// to the bucket or directory, and to its shard's replication stream.
 
 package import ArchiveReplay
 package import EmberCluster
@@ -7,12 +7,14 @@ package import KeyArchive
 package import RDBFormat
 import Synchronization
 
-/// The data thread of a primary, as the archive uses it. Each call ends within a bounded time.
+/// The archive's interface to a primary's keys and replication stream. Each call ends within a
+/// bounded time.
 package protocol PrimaryStream: StreamSource {
     /// Whether this node keeps its keys on a disk. The archiver reads the stream from there.
     var hasAppendOnlyLog: Bool { get }
 
-    /// The history that this node writes; nil unless it is a primary.
+    /// Identifies the replication stream that this primary is writing, like a replication ID in
+    /// Redis; nil unless the node is a primary.
     func history() async -> History?
 
     /// Waits until the disk and all replicas in sync have the stream up to its present end.
@@ -21,8 +23,9 @@ package protocol PrimaryStream: StreamSource {
     ///   more than a few seconds.
     func secure(_ history: History) async -> Bool
 
-    /// Writes whole values as a client would: it waits for the lease, for paused slots, for links
-    /// and for the disk. A large value replaces its key only when it is whole. No key is evicted.
+    /// Writes restored keys to the store. Like a client's write, it waits for the lease, for paused
+    /// slots, for the links to other nodes and for the disk. A large value replaces its key only
+    /// when it is complete. Keys are evicted only if `rules` allows it.
     ///
     /// - Throws: ``ArchiveError/interrupted(_:)`` if this node has left the history;
     ///   ``ArchiveError/unavailable(_:)`` if it has taken no key for some seconds, as with a full
@@ -33,12 +36,14 @@ package protocol PrimaryStream: StreamSource {
 
     /// Holds all writes back until ``markPoint(_:)`` with the same token, or for this long.
     ///
-    /// - Returns: False unless this node is a primary that writes marks.
+    /// - Returns: False unless this node is a primary that writes timestamp marks into its
+    ///   replication stream for the archive.
     func pauseWrites(_ token: UInt64, for duration: Duration) async -> Bool
 
-    /// Writes a mark, and lets writes go on.
+    /// Writes a timestamp mark for a restore point into the replication stream, and resumes the
+    /// writes that ``pauseWrites(_:for:)`` has paused.
     ///
-    /// - Returns: Nil unless the pause of this token has lasted until the mark.
+    /// - Returns: The mark and its position; nil if the pause with this token had already ended.
     func markPoint(_ token: UInt64) async -> StreamCut?
 }
 
@@ -68,7 +73,7 @@ package struct WriteRules: Hashable, Sendable {
     }
 }
 
-/// The pace of the archive. The simulator makes it faster.
+/// The intervals and limits of the archive's background work. The simulator shortens them.
 package struct ArchiveSettings: Sendable {
     /// The time between two rounds of the archive's work: manifests, retries, jobs and reports of
     /// trouble. Segments follow ``ClusterSettings/archiveInterval``; see ``SegmentPace``.
@@ -89,8 +94,8 @@ package struct ArchiveSettings: Sendable {
     package var baseBackoff = Duration.seconds(30)
     /// A job fails when a node has made no progress on it for this long.
     package var stallLimit = Duration.seconds(300)
-    /// The size after which a part of a backup ends, as soon as further slots are confirmed. A
-    /// failover loses the work on one part.
+    /// The size in bytes after which a backup ends its current part, at the next slot that is
+    /// confirmed as complete. A failover loses only the work on the unfinished part.
     package var partByteLimit = 256 << 20
     package var archiver = StreamArchiver.Settings()
     package var reader = ArchiveReader.Settings()
@@ -105,7 +110,8 @@ package final class NodeArchive: Sendable {
         var run: StreamRun?
         /// Why this primary cannot upload segments; nil if it can.
         var trouble: String?
-        /// Set by ``ArchiveQuestion/catchUp``, until the archiver has seen it.
+        /// Whether a node has asked this primary to upload its pending writes now
+        /// (``ArchiveQuestion/catchUp``). The uploader resets it.
         var isAskedToCatchUp = false
         /// The last manifest of this cluster that was read or recorded here.
         var catalog: Catalog?
@@ -168,7 +174,8 @@ extension ClusterService {
         return archive
     }
 
-    /// Commits an entry of the archive's own work.
+    /// Commits a Raft log entry for the archive's background work, on behalf of the node instead of
+    /// a client.
     func commitForArchive(_ command: ClusterCommand) async throws(ArchiveError) {
         do { try await acting(for: .node).commit(command) } catch { throw .interrupted("\(error)") }
     }

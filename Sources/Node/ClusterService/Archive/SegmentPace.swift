@@ -6,12 +6,14 @@ import ClusterEngine
 import EmberCluster
 import KeyArchive
 
-/// Decides whether a primary may defer its segments. The archiver's task owns it.
+/// Decides whether a primary may wait for `archive_interval_ms` between uploads of its writes
+/// (segments), or must upload them promptly. The uploader's task owns it.
 ///
 /// The restorable window ends with the shard that is furthest behind. So all primaries stop
 /// deferring and catch up, even for an event in another shard.
 struct SegmentPace {
-    /// After a change of any of these, the archive must reach the present.
+    /// The parts of the cluster state whose change makes all primaries upload their pending writes
+    /// at once.
     private struct Triggers: Equatable {
         /// The topology. After slots have moved, the archive gets a gap unless the last writes of
         /// their former owner arrive soon.
@@ -19,8 +21,9 @@ struct SegmentPace {
         /// The in-sync set. A new replica can be promoted without a gap only once the archive has
         /// passed the offset of its full sync.
         let inSync: [InSyncMember]
-        /// The runs of segments. A new run may have ended the current span of the window, and the
-        /// next span needs segments from all shards.
+        /// Identifies the sequences of segments (runs) that the primaries are uploading. A new run
+        /// may follow a gap in the restorable window, and the window resumes only when all shards
+        /// have uploaded segments.
         let runs: [UInt64]
         /// The last `FLUSHALL` or `FLUSHDB`, which somebody may want to undo at once.
         let lastFlush: UInt64?
@@ -44,7 +47,8 @@ struct SegmentPace {
             revision: state.revision, inSync: state.shards[shard]?.inSync ?? [],
             runs: state.archive.summary.positions.map(\.run),
             lastFlush: state.archive.flushes.last?.id)
-        // A backup becomes a base only when the archive has the streams up to its end.
+        // Upload promptly during a backup, because point-in-time recovery can use the backup only
+        // once the archive has all writes up to its end.
         let isBusy = !state.archiveJobs.isEmpty || state.runningMigration != nil
         if isAsked || isBusy || present != triggers {
             catchUpEnd = now.advanced(by: Self.catchUpTime)

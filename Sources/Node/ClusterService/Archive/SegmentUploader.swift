@@ -10,8 +10,8 @@ struct SegmentUploader {
     let service: ClusterService
     let archive: NodeArchive
 
-    /// The location is confirmed again after this many intervals, because its directory may have
-    /// been unmounted.
+    /// How often the primary rechecks that its archive has the leader's last manifest, as a
+    /// multiple of ``ArchiveSettings/interval``. The directory may have been unmounted.
     private static let confirmationDistance = 10
 
     func run() async {
@@ -39,7 +39,8 @@ struct SegmentUploader {
                     hasMore = try await archiver.step(
                         of: shard, in: view.state, drawing: service.control.randomNumber(),
                         oncePer: period)
-                    // A short interval does not make the retries after an error any faster.
+                    // Shorten the pause to `archive_interval_ms` only after a success, so that a
+                    // low setting does not speed up the retries after an error.
                     pause = min(pause, view.state.settings.archiveInterval)
                 } catch {
                     if case .interrupted = error {} else { trouble = "\(error)" }

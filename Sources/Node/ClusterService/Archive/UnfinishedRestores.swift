@@ -19,7 +19,8 @@ extension Job {
         guard let slots = restoredSlots, other.restoredSlots?.subtracting(slots).isEmpty == true
         else { return false }
         guard let request = restoreRequest else {
-            // The client filters an upload, and appends each filter to the name of its backup.
+            // The client applies the filters of an uploaded backup itself, and appends each to the
+            // name. So a name that is a prefix of the other's has the same keys or more.
             guard let name = importRequest?.upload?.name else { return false }
             return other.importRequest?.upload?.name.hasPrefix(name) == true
         }
@@ -54,7 +55,8 @@ extension ClusterState {
             .reduce(SlotSet()) { $0.union(completeSlots(of: $1, before: time)) }
     }
 
-    /// The slots of which the job brings back all keys that this cluster had before the time.
+    /// Returns the slots for which the restore `job` brings back all keys that this cluster had
+    /// before `time`.
     private func completeSlots(of job: Job, before time: Int64) -> SlotSet {
         if let upload = job.importRequest?.upload, let origin = upload.origin {
             guard origin.cluster == id, origin.time < time else { return SlotSet() }
@@ -63,7 +65,8 @@ extension ClusterState {
         guard let request = job.restoreRequest, request.reading.cluster == id,
             request.reading.time < time
         else { return SlotSet() }
-        // A backup that has waited for the lost shard has read the slots from their new owner.
+        // A backup that ended after the loss does not count, because it may have waited for the
+        // lost shard and then read the empty slots from their new owner.
         if request.reading.cuts.isEmpty, let end = jobs[request.reading.backup]?.endedAt, end > time
         {
             return SlotSet()
@@ -78,7 +81,8 @@ extension ClusterState {
         shards.filter { !slots.slots(of: $0.id).intersection(wanted).isEmpty }
     }
 
-    /// The refusal of a restore that needs these slots to be empty.
+    /// Returns the error for a restore that needs these slots to be empty, but has found `count`
+    /// keys in them.
     ///
     /// - Parameter note: A clause about where the keys may have come from.
     func refusal(ofKeys count: UInt64, in slots: SlotSet, advice: String, note: String?)

@@ -14,25 +14,27 @@ package final class EventJournal: Sendable {
     package struct Cursor: Hashable, Sendable {
         /// The number of the last event before the cursor. It is valid only in this process.
         package let number: UInt64
-        /// The same position in the log. Nil while this node does not know the state of its
-        /// cluster.
+        /// The corresponding position in the Raft log, which is valid on every node. Nil while this
+        /// node does not know the state of its cluster.
         package let position: EventPosition?
     }
 
     private struct State {
-        /// The view that the next one is compared with; nil until somebody keeps events.
+        /// The last published view, which is compared with the next one to detect events. Nil until
+        /// the journal is started.
         var view: ClusterView?
         var clock: @Sendable () -> Int64 = { 0 }
-        /// The history from which events are copied. Nil while the node replays old entries of the
-        /// log.
+        /// The events derived from the Raft log, as of the last view. Nil while the node replays
+        /// old log entries.
         var history: EventHistory?
-        /// The events of the log after this position are in `events`, or were dropped.
+        /// The Raft log position since which the journal has missed no event. Each later event is
+        /// in `events`, or was dropped for its age.
         var start: EventPosition?
         var events: [ClusterEvent] = []
         var lastDropped: ClusterEvent?
         var last: UInt64 = 0
 
-        /// The number before that of the first event.
+        /// The sequence number of the oldest event in `events`, minus one.
         var first: UInt64 { last - UInt64(events.count) }
 
         mutating func note(_ view: ClusterView) {
@@ -96,8 +98,8 @@ package final class EventJournal: Sendable {
         state.withLock { Cursor(number: $0.last, position: $0.history?.end) }
     }
 
-    /// The number from which a reader gets the last `count` events before the position, or as many
-    /// as are kept.
+    /// Returns the number to pass to ``events(after:)`` in order to get the last `count` events
+    /// before the cursor, or as many as are still kept.
     package func number(_ count: UInt64, before cursor: Cursor) -> UInt64 {
         let first = min(state.withLock { $0.first }, cursor.number)
         return cursor.number - min(count, cursor.number - first)
@@ -113,8 +115,9 @@ package final class EventJournal: Sendable {
         }
     }
 
-    /// The number from which a reader gets exactly the events of the log after the position. Nil if
-    /// some of them are not kept, or if the position is not in the log as this node has applied it.
+    /// Converts a Raft log position to the number to pass to ``events(after:)``, in order to get
+    /// exactly the log's events after that position. Nil if some of them are no longer kept, or if
+    /// the position is not in the log as this node has applied it.
     func number(at position: EventPosition) -> UInt64? {
         func isNews(_ event: ClusterEvent) -> Bool {
             event.isOfLog ? event.position > position : event.position >= position
@@ -130,12 +133,13 @@ package final class EventJournal: Sendable {
 }
 
 extension LogPosition {
-    /// For an observation of a node that does not know the state of its cluster yet.
+    /// A placeholder position for events that a node observes before it knows the state of its
+    /// cluster.
     package static let unknown = LogPosition(index: .zero, term: .zero)
 }
 
 extension ClusterService {
-    /// The changes that this node sees, from the first call of ``keepEvents()`` on.
+    /// The journal of the cluster events that this node has seen since ``keepEvents()`` was called.
     package var events: EventJournal { control.published.events }
 
     /// Starts the journal. A node without a REST API, as in the simulator, keeps no events.

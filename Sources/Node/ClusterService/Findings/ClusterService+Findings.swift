@@ -4,7 +4,7 @@ import GossipProtocol
 import RaftConsensus
 
 extension ClusterService {
-    /// The findings of the whole cluster. Each has its ``Finding/since``.
+    /// Returns the findings of the whole cluster, each with the time when it began.
     ///
     /// The members that are alive are asked for their reports. That takes at most a second, and
     /// needs no leader. A member that does not answer is a finding itself.
@@ -15,7 +15,8 @@ extension ClusterService {
             $0.id != view.selfID && $0.address != .none && view.health(of: $0.id) == .alive
         }
         async let latencies = latency(of: view.state.nodes(with: .slow), in: view)
-        // Another node may have taken the address of a member.
+        // Check the id in each answer, because a different node may now be running at a member's
+        // address.
         let answers = zip(others, await reports(of: others.map(\.address))).compactMap {
             $1?.node == $0.id ? $1 : nil
         }

@@ -3,7 +3,8 @@ extension Finding {
     /// steps or alternatives. Otherwise a script could run all alternatives, and for example both
     /// restore lost keys and accept their loss.
     package struct Commands: Hashable, Sendable {
-        /// The docstrings are the text of `deploy/docs/reference/findings.md`.
+        /// How the commands are meant to be run. The docstrings of the cases are copied into
+        /// `deploy/docs/reference/findings.md`.
         package enum Kind: String, CaseIterable, Sendable {
             /// Run all commands in their order, and stop if one fails.
             case steps
@@ -21,12 +22,14 @@ extension Finding {
 
         static let empty = Self(.steps, [])
 
-        /// A single command is an alternative to the rest of the remedy. It is often the last
-        /// resort, such as removing a node that may come back, so no script should just run it.
+        /// Suggests a single command. It counts as an alternative and not as a step, so that
+        /// scripts do not run it blindly: it is often the last resort, such as removing a node that
+        /// may come back.
         static func only(_ command: Command) -> Self { Self(.alternatives, [command]) }
 
-        /// Do not mix requests with shell commands here. The API also lists the requests alone, and
-        /// that list would lack a step.
+        /// Suggests commands that must all be run, in order. Do not mix API requests with shell
+        /// commands here, because the API also lists the requests alone, and that list would lack a
+        /// step.
         static func steps(_ commands: [Command]) -> Self { Self(.steps, commands) }
 
         static func alternatives(_ commands: [Command]) -> Self { Self(.alternatives, commands) }

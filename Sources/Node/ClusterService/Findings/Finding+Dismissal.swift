@@ -27,7 +27,8 @@ extension FindingRules {
 }
 
 extension ClusterService {
-    /// Ends a finding on all nodes. The result is false if none that can be dismissed has this id.
+    /// Dismisses a finding, so that no node reports it any more. The result is false if no
+    /// dismissible finding has this id.
     package func dismissFinding(_ id: String) async throws(ClusterError) -> PlannedChange<Bool> {
         try authorize(.admin)
         let view = try await viewToPlanOn()

@@ -6,11 +6,13 @@ extension Finding {
     /// Identifies a finding that explains another one, and into which that one is merged.
     typealias Whole = (code: Code, subject: String)
 
-    /// The maximum number of clauses that parts with the same code add to the evidence of their
-    /// whole.
+    /// When findings are merged into the one that explains them, at most this many with the same
+    /// code add their text to its evidence.
     fileprivate static let clauseLimit = 3
 
-    /// The same finding, marked to be merged into the first of `wholes` that is also reported.
+    /// Returns a copy that will be merged into another finding that explains it, instead of being
+    /// listed separately. `wholes` are the candidates, and the first that is actually reported is
+    /// used.
     ///
     /// - Parameter clause: The text that is added to the evidence of that whole; nil to add
     ///   nothing.
@@ -23,14 +25,16 @@ extension Finding {
 }
 
 extension [Finding] {
-    /// The findings that are not part of another one, each with the evidence of its parts added.
+    /// The findings after merging: a finding that another one explains is removed, and its text is
+    /// added to the evidence of that other finding.
     package var merged: [Finding] {
         let positions = Dictionary(zip(map(\.id), indices)) { first, _ in first }
         func root(of position: Int) -> Int {
             self[position].wholeIDs.lazy.compactMap { positions[$0] }.first.map(root) ?? position
         }
         var findings = self
-        // The loss of a zone can have hundreds of parts.
+        // Count the merged findings by code in order to limit the text, because the loss of a zone
+        // can explain hundreds of them.
         var counts: [Int: [Finding.Code: Int]] = [:]
         for part in indices where root(of: part) != part {
             guard let clause = self[part].clause else { continue }

@@ -12,11 +12,12 @@ package struct Finding: Hashable, Sendable {
         /// The situation may be intended, or may resolve by itself.
         case info
 
-        /// 0 for the worst.
+        /// The position in the order of severity, where 0 is the most severe.
         package var rank: Int { Self.allCases.firstIndex(of: self) ?? 0 }
     }
 
-    /// The docstrings are the text of `deploy/docs/reference/findings.md`.
+    /// The kinds of finding. The docstrings of the cases are copied into
+    /// `deploy/docs/reference/findings.md`.
     package enum Code: String, CaseIterable, Sendable {
         /// The node that you asked knows of no Raft leader. Without a leader, the cluster cannot
         /// make changes, and primaries stop serving when their leases expire.
@@ -192,7 +193,7 @@ package struct Finding: Hashable, Sendable {
         /// from the list.
         case reportsMissing = "reports_missing"
 
-        /// Whether the rule reads the reports of the members.
+        /// Whether detecting this kind of finding requires the status reports of the other nodes.
         var needsReports: Bool {
             [
                 .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
@@ -236,10 +237,10 @@ package struct Finding: Hashable, Sendable {
     package enum Command: Hashable, Sendable {
         /// A request to the REST API of any node, or of the node `to`. The body is JSON.
         case request(method: String, path: String, body: String? = nil, to: NodeID? = nil)
-        /// A command line for the machine of the subject.
+        /// A shell command to run on the machine that the finding is about.
         case shell(String)
-        /// The request that restores the keys of this moment, in Unix milliseconds, and keeps newer
-        /// ones.
+        /// The API request that restores the keys as they were at this time, in Unix milliseconds.
+        /// Keys that were written since are kept.
         case restore(at: Int64, Database?)
     }
 
@@ -253,9 +254,9 @@ package struct Finding: Hashable, Sendable {
     /// When the finding began, in wall-clock milliseconds since 1970. If nothing has recorded that,
     /// it is nil until ``FindingHistory`` fills it in.
     package var since: Int64?
-    /// What was observed, as a clause.
+    /// What was observed, worded so that it can be embedded in a sentence.
     package internal(set) var evidence: String
-    /// What to do, as a clause.
+    /// What the operator should do, worded so that it can be embedded in a sentence.
     package let remedy: String
     /// Commands that carry out the remedy. If no command can, they show more about the cause.
     package internal(set) var commands: Commands

@@ -7,7 +7,7 @@ import Synchronization
 /// Remembers when this node first saw each finding, and each failure of its own checks. Any thread
 /// may call it. Times are wall-clock milliseconds since 1970.
 final class FindingHistory: Sendable {
-    /// The parts of a view from which findings follow.
+    /// The parts of the cluster view that findings depend on. They are compared to detect changes.
     private struct Inputs: Equatable {
         let topology: TopologyVersion
         let applied: LogIndex
@@ -28,7 +28,7 @@ final class FindingHistory: Sendable {
 
     private let state = Mutex(State())
 
-    /// Whether the view may have other findings than the one of the last call.
+    /// Whether the view has changed since the last call in a way that can affect the findings.
     func isNew(_ view: ClusterView) -> Bool {
         let inputs = Inputs(
             topology: view.topologyVersion, applied: view.raft.applied, leader: view.raft.leader,
@@ -41,7 +41,8 @@ final class FindingHistory: Sendable {
         }
     }
 
-    /// Fills in the missing dates, and forgets the findings that have ended.
+    /// Returns the findings with their start times (`since`) filled in, and forgets the findings
+    /// that have ended.
     ///
     /// - Parameter hasReports: Whether `findings` includes those that need the members' reports. If
     ///   not, the dates of such findings are kept.
@@ -53,8 +54,9 @@ final class FindingHistory: Sendable {
             var dated = findings
             for (index, finding) in findings.enumerated() {
                 let id = finding.id
-                // A finding keeps its first date. Findings from reports are checked only rarely, so
-                // their own date is preferred to the time when this node first saw them.
+                // Keep the start time that is already remembered. Findings from node reports are
+                // checked only rarely, so for them the reported start time is more accurate than
+                // the time when this node first saw them.
                 let since = state.ofView[id] ?? finding.since ?? state.ofReports[id] ?? now
                 dated[index].since = since
                 if finding.code.needsReports { ofReports[id] = since } else { ofView[id] = since }
@@ -75,7 +77,8 @@ final class FindingHistory: Sendable {
         }
     }
 
-    /// Makes this node's report.
+    /// Builds this node's status report from its failing checks, each with the time when it began
+    /// to fail.
     func report(_ failing: [(name: String, message: String)], release: String, at now: Int64)
         -> NodeReport
     {

@@ -14,8 +14,8 @@ extension FindingRules {
     fileprivate static let firstWindowGrace: Int64 = 600_000
 
     private static let showArchive = Finding.Command.request(method: "GET", path: "/v1/archive")
-    /// The reset is offered only as an alternative and never as a step, because fixing the cause
-    /// may make it unnecessary.
+    /// The request that resets the archive. Findings suggest it only as an option and never as a
+    /// required step, because fixing the cause may make it unnecessary.
     private static let resetArchive = Finding.Command.request(
         method: "POST", path: "/v1/archive/reset")
 
@@ -233,7 +233,8 @@ extension ClusterState {
             "point-in-time recovery does not cover the latest writes; see GET /v1/cluster/findings"
     }
 
-    /// A clause about a backup that is over 30 s old, and whose last attempt has failed.
+    /// Describes a running backup that is over 30 s old and whose last attempt has failed; nil if
+    /// there is none.
     fileprivate func stalledBackup(at now: Int64) -> String? {
         for backup in archiveJobs where backup.request.backup != nil {
             guard let blocker = backup.job.blockers.first, now &- backup.job.createdAt > 30_000
@@ -246,7 +247,8 @@ extension ClusterState {
         return nil
     }
 
-    /// Whether the archive is new, and nothing has gone wrong on the way to its first window.
+    /// Whether the archive is new, and is still waiting without errors for the backup that begins
+    /// its first restorable window.
     private func awaitsFirstBackup(at now: Int64) -> Bool {
         slots.isComplete
             && jobs.allSatisfy { job in

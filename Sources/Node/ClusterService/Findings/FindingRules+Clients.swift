@@ -6,8 +6,9 @@ import ClusterEngine
 import EmberCluster
 
 extension FindingRules {
-    /// Names the members that lock new clients out; nil if none does. Their findings come from
-    /// their reports, which a check of `/v1/cluster` does not wait for.
+    /// A message that names the nodes which refuse new client connections; nil if none does. It is
+    /// built from the cluster state, because the health check of `/v1/cluster` does not wait for
+    /// the node reports from which the corresponding findings come.
     package var lockout: String? {
         let nodes = state.nodes(with: .lockedOut)
         guard !nodes.isEmpty else { return nil }
@@ -42,7 +43,8 @@ extension FindingRules {
             """
         if let slowness = latencies[node]?.slowness {
             let waited = "the 99th percentile has reached \(slowness.p99.wholeMilliseconds) ms"
-            // The last seconds can be milder than the period that has made the node slow.
+            // Quote the latest 99th percentile only if it exceeds the threshold. Latency may have
+            // improved since the node was judged to be slow.
             let measured = slowness.p99 > state.settings.slowLatency ? [waited] : []
             let causes = slowness.causes.map { $0.description(for: reader) }
             evidence = ([evidence] + measured + causes).joined(separator: "; ")
@@ -56,7 +58,7 @@ extension FindingRules {
 }
 
 extension LatencyCause.Kind {
-    /// The advice for a node with this main cause, as a clause.
+    /// The remedy to suggest when this is the main cause of a node's latency.
     fileprivate var remedy: String {
         switch self {
         case .command, .script, .key, .client, .pipelines, .network:

@@ -1,8 +1,8 @@
 import EmberCluster
 
 extension FindingRules {
-    /// The finding for slots that an operation has closed. The log may no longer have that
-    /// operation's job.
+    /// The finding for slots that an operation has closed to clients. The operation itself may be
+    /// so old that the cluster state no longer lists it.
     func slotsClosed(_ closure: SlotClosure) -> Finding {
         guard closure.mode == .all else { return writesClosed(closure) }
         let job = state.jobs[closure.id]

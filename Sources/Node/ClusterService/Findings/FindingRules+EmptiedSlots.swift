@@ -8,7 +8,7 @@ import EmberCluster
 extension ChangeSummary {
     fileprivate static let emptiedSlots = "empty_slots"
 
-    /// Slots have got a new owner, and their keys have stayed with the former one.
+    /// Creates the audit summary for slots that were assigned to a new shard without their keys.
     init(emptying slots: SlotSet, of cluster: ClusterID) {
         self.init(Self.emptiedSlots, of: "cluster:\(cluster)", "\(slots)")
     }
@@ -40,9 +40,10 @@ extension FindingRules {
 
     var restoreUnfinished: [Finding] {
         var reported: [Job] = []
-        // Of several attempts at the same restore, the newest stands for all.
+        // If the same restore has failed several times, report only the newest attempt.
         for job in state.unfinishedRestores where !reported.contains(where: { $0.covers(job) }) {
-            // The slots of a lost shard stay closed, and have a finding of their own.
+            // Skip a restore that belongs to the recovery of a lost shard. Its slots stay closed to
+            // clients, which is a separate finding.
             if job.isStepOfRecovery { continue }
             reported.append(job)
         }

@@ -47,7 +47,8 @@ extension FindingRules {
             restore to the time just before the flush (keys written since then are kept), or \
             dismiss this finding if the flush was intended
             """
-        // The log knows only the latest span of the window.
+        // The cluster state has only the part of the restorable window after its last gap, so a
+        // flush outside that part may still be restorable.
         let isInWindow = state.archive.summary.window?.contains(round.time) == true
         if !isInWindow, wallTime &- round.time > state.windowGrace {
             remedy += """

@@ -6,7 +6,8 @@ import EmberCluster
 import GossipProtocol
 
 extension FindingRules {
-    /// A way to take work off a node.
+    /// A suggestion for taking work off an impaired node: its text, and the commands that carry it
+    /// out.
     typealias Offer = (remedy: String, commands: Finding.Commands)
 
     func nodeImpaired(_ impairment: Impairment) -> Finding {
@@ -113,7 +114,7 @@ extension FindingRules {
 }
 
 extension Impairment.Cause {
-    /// How to fix the cause, as a clause.
+    /// The advice on how to fix this cause of an impairment.
     fileprivate var repair: String {
         switch self {
         case .primaryLostKeys:

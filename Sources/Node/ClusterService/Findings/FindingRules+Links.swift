@@ -8,7 +8,8 @@ extension FindingRules {
     /// The maximum number of links that the evidence names. The others are only counted.
     private static let namedLinkLimit = 5
 
-    /// The roles of its two ends decide the risk of a cut. The most harmful case comes first.
+    /// How the two nodes at the ends of a broken network link are related, which decides how much
+    /// the break matters. The most harmful case comes first.
     private enum Relation: Comparable {
         case primaryAndReplica
         case leaderAndFollower
@@ -26,7 +27,8 @@ extension FindingRules {
         }
     }
 
-    /// One finding for all links, because one fault between two zones cuts hundreds of them.
+    /// The finding about broken network links between nodes. It covers all of them, because one
+    /// fault between two zones breaks hundreds.
     var linksCut: [Finding] {
         let leader = view.leader?.id
         let links = state.cutLinks.map { (relation: relation(of: $0, leader: leader), link: $0) }

@@ -5,8 +5,9 @@ import EmberCluster
 import GossipProtocol
 
 extension FindingRules {
-    /// The end of a remedy for a shard that is lost. Without an archive, the command needs a backup
-    /// directory, which only the operator knows.
+    /// Returns the advice on how to recover a lost shard, for the end of a remedy. Without an
+    /// archive, no ready-made recovery command is offered, because it needs a backup directory that
+    /// only the operator knows.
     func recovery(ofLost shard: ShardID) -> (remedy: String, commands: Finding.Commands) {
         let command = "emberctl recover shard \(shard.short)"
         guard !state.archive.isOn else {
@@ -63,7 +64,8 @@ extension FindingRules {
             .only(advice?.command ?? .request(method: "GET", path: "/v1/operations/\(job.id)")))
     }
 
-    /// The advice for a recovery that has not given the slots away yet, if a lost node is back.
+    /// Returns the advice to cancel a shard recovery, if one of the lost nodes is back and its
+    /// slots have not been reassigned yet.
     func cancellation(of job: Job) -> (remedy: String, command: Finding.Command)? {
         let nodes = job.recoveryRequest?.parts.filter { !state.heldSlots(of: $0.shard).isEmpty }
             .flatMap(\.nodes)

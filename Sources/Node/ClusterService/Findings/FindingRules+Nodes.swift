@@ -90,7 +90,8 @@ extension FindingRules {
         {
             return ("the autopilot's plan shows which repairs are possible", .only(Self.showPlan))
         }
-        // The planner removes a member that its shard needs only when a successor is in sync.
+        // If the shard needs this node, the autopilot does not simply remove it, but first waits
+        // until a replacement is in sync.
         let isNeeded = hasSlots && shard.replicas.count <= summary.wantedReplicaCount
         let fate = state.isNeededAsVoter(node.id) ? "makes the node a spare" : "removes the node"
         let wait = spec.repairWait.wholeMilliseconds / 1_000

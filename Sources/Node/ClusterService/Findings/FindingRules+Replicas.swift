@@ -178,7 +178,8 @@ extension FindingRules {
     }
 
     func replicasInPrimaryZone(_ shard: Shard) -> [Finding] {
-        // With a spec, the planner separates the members by the spec's failure domain.
+        // Report nothing if there is a spec, because the autopilot then spreads each shard over the
+        // zones or hosts that the spec asks for.
         guard state.shapingSpec == nil else { return [] }
         guard let zone = state.nodes[shard.primary]?.zone, !zone.isEmpty else { return [] }
         let near = shard.replicas.filter { state.nodes[$0]?.zone == zone }
@@ -204,8 +205,9 @@ extension FindingRules {
         }
     }
 
-    /// A replica to swap with one in this zone. Its shard must have no member in the zone, so that
-    /// the swap does not put two of that shard's members there.
+    /// Finds a replica of another shard that could trade shards with a replica in `zone`. That
+    /// other shard must have no member in `zone`, so that the swap does not put two of its members
+    /// there.
     private func exchangePartner(outside zone: String) -> (replica: NodeID, shard: Shard)? {
         // Offer no swap if writes need a replica, because both shards would refuse writes until
         // their new replicas are in sync.
@@ -222,8 +224,8 @@ extension FindingRules {
     /// The nodes that could become a replica of another shard: primaries without slots or replicas,
     /// and replicas whose shard has enough others in sync.
     private func spareNodes(besides serving: [Shard]) -> [ClusterNode] {
-        // A former owner is not spare, because it has the only copy of the keys in slots that are
-        // now unassigned.
+        // A shard that used to own slots which are now unassigned cannot spare its node, because it
+        // has the only copy of their keys.
         let formerOwners = state.generations.formerOwners(besides: state.slots).map(\.shard)
         let owners = Set(serving.map(\.id) + formerOwners)
         return state.shards.flatMap { shard -> [NodeID] in
@@ -240,7 +242,9 @@ extension FindingRules {
             .filter { !$0.isLeaving && state.impairments[$0.id] == nil }
     }
 
-    /// - Parameter node: Nil for a node that must be added first.
+    /// Returns the commands that make a node a replica of the shard.
+    ///
+    /// - Parameter node: Nil if a new node must first be added to the cluster.
     private func attach(_ node: NodeID?, to shard: Shard) -> Finding.Commands {
         let replication = replicate(node, in: shard)
         return node == nil ? .steps([Self.addNode, replication]) : .only(replication)

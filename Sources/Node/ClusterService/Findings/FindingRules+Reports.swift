@@ -14,7 +14,7 @@ extension FindingRules {
     /// not a check of `/readyz`, where it would raise a separate alert for each node.
     static let credentialsCheck = "credentials"
 
-    /// A primary that fails one of these does not serve its slots.
+    /// The readiness checks that a primary must pass in order to serve its slots.
     private static let checksOfServing = [ReadinessCheck.Name.keysLoaded, .threads, .lease, .disk]
         .map(\.rawValue)
 
@@ -41,11 +41,13 @@ extension FindingRules {
             return found
         }
         let shard = state.nodes[node].flatMap { state.shards[$0.shard] }
-        // A replica has the keys of its primary, so it is as full.
+        // For a replica, note its primary: both hold the same keys, so a full primary explains a
+        // full replica.
         let primary = shard.flatMap { $0.primary == node ? nil : "node:\($0.primary)" }
         switch HostCondition.Name(rawValue: failure.check) {
         case .diskSpace:
-            // The replicas of a primary have the same keys, so a handover would gain little.
+            // Suggest draining a primary, or replacing a replica. A handover would gain little,
+            // because the new primary has to store the same keys.
             let offer = primary == nil ? drainOffer(for: node) : replacementOffer(for: node)
             let isFull = view.impairment(of: node)?.cause == .diskFull
             return Finding(

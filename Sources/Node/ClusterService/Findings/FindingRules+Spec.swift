@@ -15,7 +15,8 @@ extension FindingRules {
     static let showSpec = Finding.Command.request(method: "GET", path: "/v1/cluster/spec")
     static let applyPlan = Finding.Command.request(method: "POST", path: "/v1/cluster/plan")
 
-    /// One finding for each kind of blocker, because one cause can block all shards.
+    /// The findings about blockers that keep the cluster from reaching its spec. There is one for
+    /// each kind of blocker, because one cause can block all shards.
     var specBlocked: [Finding] {
         guard let plan else { return [] }
         return PlanBlocker.Code.allCases.compactMap { code -> Finding? in
@@ -40,7 +41,8 @@ extension FindingRules {
 
     private var hasZones: Bool { state.nodes.contains { !$0.zone.isEmpty } }
 
-    /// The host of a cluster on one machine, such as a local one. Such a cluster matches its spec.
+    /// The host name if all nodes run on one machine, as in a local cluster; otherwise nil. Such a
+    /// cluster still counts as matching its spec.
     private var onlyHost: String? {
         let hosts = Set(state.nodes.filter { $0.address != .none }.map(\.host))
         return hosts.count == 1 && !hasZones ? hosts.first : nil
@@ -158,7 +160,8 @@ extension FindingRules {
         state.shapingSpec?.replicasPerShard == 0 && !state.settings.requiresReplicas
     }
 
-    /// Whether the plan says that another node in the same role would get the same impairment.
+    /// Whether the autopilot's plan has concluded that replacing this impaired node would not help,
+    /// because its replacement would have the same problem.
     func hasPersistentFault(_ node: NodeID) -> Bool {
         guard let plan, let shard = state.nodes[node]?.shard else { return false }
         let goal: ClusterPlan.Goal = state.role(of: node) == .replica ? .copies : .primaries
@@ -234,7 +237,8 @@ extension FindingRules {
         return failures
     }
 
-    /// Whether ``failures(of:in:)`` makes failures of this name.
+    /// Whether this entry of a node's report is about the autopilot's plan, and thus comes from
+    /// ``failures(of:in:)``.
     static func isOfPlan(_ check: String) -> Bool {
         [Finding.Code.specBlocked, .stepsAdvised].contains { check.hasPrefix($0.rawValue) }
     }
@@ -257,17 +261,18 @@ extension ClusterPlan {
 }
 
 extension ClusterPlan.Blocker.Code {
-    /// The name of its failure in the leader's report.
+    /// The name under which the leader lists this kind of blocker in its status report.
     fileprivate var check: String { "\(Finding.Code.specBlocked.rawValue):\(rawValue)" }
 }
 
 extension ClusterSpec.Goal {
-    /// The name of its advised steps in the leader's report.
+    /// The name under which the leader lists advised steps of this kind in its status report.
     fileprivate var check: String { "\(Finding.Code.stepsAdvised.rawValue):\(name)" }
 }
 
 extension [String] {
-    /// The first three different clauses, and the number of the others; nil if there is none.
+    /// Joins the first three distinct texts, and adds how many more there are; nil if there are
+    /// none.
     fileprivate var abridged: String? {
         var seen = Set<String>()
         let clauses = filter { seen.insert($0).inserted }

@@ -8,14 +8,14 @@ import EmberCluster
 extension FindingRules {
     static let timingCodes: [Finding.Code] = [.leaseTooShort, .leaseRaised]
 
-    /// The entry in the report of a node that asks for a longer lease.
+    /// What a node adds to its status report when it stalls and therefore asks for a longer lease.
     static let stalling = (
         name: Finding.Code.leaseRaised.rawValue,
         message: "the node has recently stalled or lacked CPU time"
     )
 
-    /// The log shows the raised lease, so the finding does not depend on reports. Slow nodes may
-    /// not send theirs in time.
+    /// The finding that the cluster has raised the lease above `lease_ms`. It is derived from the
+    /// cluster's settings, because slow nodes may not send their status reports in time.
     var leaseRaised: [Finding] {
         guard let raised = state.settings.raisedLease, let minimum = state.settings.leaseLength
         else { return [] }
@@ -34,7 +34,8 @@ extension FindingRules {
         return [Finding(.leaseRaised, of: cluster, evidence, remedy: remedy, .only(show))]
     }
 
-    /// One finding names all nodes, because one change can put them all in conflict.
+    /// The finding that the lease is too short for the election timeout of some nodes. One finding
+    /// names them all, because one change of the lease can affect every node.
     var leaseTooShort: [Finding] {
         let conflicts = timingFailures(.leaseTooShort)
         guard let first = conflicts.first else { return [] }
@@ -46,7 +47,8 @@ extension FindingRules {
         return [Finding(.leaseTooShort, of: cluster, evidence, remedy: remedy, .only(raise))]
     }
 
-    /// One finding for the cluster, with the delays of the node that needs the longest lease.
+    /// The finding that delays on some nodes come close to the length of the lease. There is one
+    /// for the whole cluster, and it shows the delays of the worst node.
     var leaseAtRisk: [Finding] {
         let risks = (answers ?? []).sorted { $0.node < $1.node }.compactMap { answer in
             answer.report.leaseRisk.map { (node: answer.node, risk: $0) }
@@ -57,13 +59,16 @@ extension FindingRules {
         var evidence = "\(name(worst.node)): \(worst.risk.evidence)"
         let others = risks.map { $0.node }.filter { $0 != worst.node }
         if !others.isEmpty { evidence += "; also affected: \(names(others))" }
-        // A lease that outlasts the freezes of one machine would delay the failovers of all shards.
+        // Decide whether to recommend a longer lease. If only one node stalls, and for longer than
+        // the whole lease, recommend fixing its machine instead, because a longer lease would delay
+        // the failovers of all shards.
         let stalling = risks.filter { $0.risk.stall != nil }.map { $0.node }
         let lease = state.settings.effectiveLease ?? ClusterSettings.defaultLeaseLength
         let outlastsLease = worst.risk.fittingLease > lease * LeaseRisk.margin
         let isAlone = stalling == [worst.node] && outlastsLease && state.nodes.count > 1
         let isAtMaximum = state.settings.raisedLease == state.settings.leaseLengthMax
-        // A raised lease grows further by itself if a second node needs that.
+        // Nor recommend a longer lease if the cluster has already raised it automatically and may
+        // raise it further. It does so as soon as a second node needs that.
         if isAlone || state.settings.raisedLease != nil && !isAtMaximum {
             let remedy = """
                 check the node's machine for pauses, swapping and CPU limits, or replace the \
@@ -104,7 +109,7 @@ extension LeaseRisk {
 }
 
 extension TimingConflict {
-    /// Its entry in the node's report.
+    /// The name and message under which the node lists this problem in its status report.
     var failure: (name: String, message: String) {
         switch self {
         case .shortLease(let length, let timeout):

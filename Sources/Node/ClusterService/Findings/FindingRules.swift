@@ -10,9 +10,10 @@ import RaftConsensus
 package struct FindingRules: Sendable {
     let view: ClusterView
     let summary: ClusterSummary
-    /// Wall-clock milliseconds since 1970.
+    /// The current time, in wall-clock milliseconds since 1970.
     let wallTime: Int64
-    /// The same moment on the clock of the view; nil if dates do not matter.
+    /// The current time on the monotonic clock that the view uses; nil if the caller does not need
+    /// the start times of findings.
     let instant: Instant?
     /// The granted maintenance of each node that has one.
     let grants: [NodeID: JobID]
@@ -21,9 +22,11 @@ package struct FindingRules: Sendable {
     package var answers: [ReportAnswer]?
     /// The measurements of the slow members that have answered.
     package var latencies: [NodeID: NodeLatency] = [:]
-    /// The client that has asked for the findings. Nil stands for a viewer.
+    /// The client that has asked for the findings. If nil, they show only what the role `viewer`
+    /// may see.
     package var reader: Principal?
-    /// The plan for the spec, from the view alone. Nil without a spec, or if it was not made.
+    /// The autopilot's plan, made without querying other nodes. Nil if there is no spec, or if
+    /// planning was skipped.
     package var plan: ClusterPlan?
     /// Since when this node has seen the archive without a restorable window; nil if it has one.
     package var windowMissingSince: Int64?
@@ -52,8 +55,8 @@ package struct FindingRules: Sendable {
 
     private var acceptsChanges: Bool { view.raft.leader != nil && state.seal == nil }
 
-    /// The same finding without the commands that change the cluster, for when no change can be
-    /// committed.
+    /// Returns the finding without the suggested commands that would change the cluster. It is used
+    /// while no change can be committed.
     private func withoutChanges(_ finding: Finding) -> Finding {
         var finding = finding
         finding.commands.removeAll { command in
@@ -132,7 +135,7 @@ package struct FindingRules: Sendable {
         "node \(node.short)" + (state.address(of: node).map { " at \($0)" } ?? "")
     }
 
-    /// When gossip gave the node its present health.
+    /// When gossip last changed the node's health, in Unix milliseconds; nil if that is unknown.
     func healthChange(of node: NodeID) -> Int64? {
         guard let instant, let report = view.members[node] else { return nil }
         return wallTime - report.since.duration(to: instant).wholeMilliseconds
@@ -173,7 +176,8 @@ package struct FindingRules: Sendable {
         return [(.writesRefused, "shard:\(shard.id)")]
     }
 
-    /// The finding that this node waits for its founders, if it does.
+    /// Identifies the finding `not_formed`, if this node is still waiting for the nodes in
+    /// `--founders`. Other findings can then be merged into it.
     private var foundersAwaited: [Finding.Whole] {
         let isWaiting = view.condition.notFormed != nil && state.slots.assignedCount == 0
         return isWaiting ? [(.notFormed, "node:\(view.selfID)")] : []
@@ -244,7 +248,8 @@ package struct FindingRules: Sendable {
     }
 
     private var lowFailureTolerance: [Finding] {
-        // A preview has the current nodes, but not the current voters.
+        // Skip this if the view shows a state that the node could not apply because its disk hangs
+        // (`preview`). Its list of voters may then be out of date.
         guard summary.failureTolerance == 0, view.preview == nil else { return [] }
         let voters = view.raft.members.count(where: \.isVoter)
         let isSmall = state.nodes.count < 3
@@ -354,7 +359,8 @@ package struct FindingRules: Sendable {
                 Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, .only(bootstrap))
             ]
         }
-        // Any other shard would serve the slots without their keys, which is refused.
+        // Prefer a former owner that still has the keys of these slots. Assigning them to another
+        // shard would lose the keys, and is refused.
         let held = state.generations.formerOwners(besides: state.slots).filter { run in
             state.shards[run.shard].map { view.health(of: $0.primary).isPresent } ?? false
         }
@@ -430,8 +436,9 @@ package struct FindingRules: Sendable {
         let evidence = "shard \(id.short) refuses writes, because \(refusal.reason)"
         let members: [NodeID] = [shard.primary] + shard.replicas
         guard members.contains(where: { view.health(of: $0).isPresent }) else {
-            // No setting helps while all nodes are down. The finding remains as a part of the
-            // outage, so that the check `writes_accepted` still fails.
+            // While all nodes are down, changing a setting would not help. Still create the
+            // finding, merged into the one about the outage, so that the check `writes_accepted`
+            // fails.
             return Finding(
                 .writesRefused, of: "shard:\(id)",
                 "shard \(id.short) cannot accept writes, because all of its nodes are down",

@@ -3,8 +3,8 @@ package import EmberCluster
 import GossipProtocol
 import RaftConsensus
 
-/// Follows what this node can find without asking the others: the findings of its view, and the
-/// failures of its own checks. ``FindingHistory`` holds their dates.
+/// Tracks the problems that this node can detect without querying other nodes: findings from its
+/// view of the cluster, and failures of its own checks. ``FindingHistory`` stores when each began.
 package struct FindingTracker: Sendable {
     private let service: ClusterService
     /// The version of this program.
@@ -30,7 +30,8 @@ package struct FindingTracker: Sendable {
         return (try? await service.control.call(.setReport(report))) == nil ? nil : report
     }
 
-    /// The rules for this view, without the reports of the members.
+    /// Sets up the rules that produce findings from this view, without status reports from other
+    /// nodes.
     func rules(for view: ClusterView) -> FindingRules {
         var rules = FindingRules(
             view, ClusterSummary(view), wallTime: service.wallMilliseconds(),
@@ -45,7 +46,8 @@ package struct FindingTracker: Sendable {
         return rules
     }
 
-    /// This node's failing checks, as the other members get them.
+    /// Builds the status report that this node sends to other nodes, which lists its failing
+    /// checks.
     func ownReport() -> NodeReport {
         var failing = service.readiness.filter { !$0.ok }.map {
             (name: $0.name, message: $0.message)

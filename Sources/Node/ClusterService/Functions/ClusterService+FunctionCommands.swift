@@ -10,14 +10,18 @@ import ClusterEngine
 package import EmberCluster
 import Synchronization
 
-/// The changes of libraries for which this node has already replied with success to `FUNCTION`.
-/// They are forgotten at a restart, which only lets one more repeated command succeed. Any thread
-/// may use it.
+/// Remembers the library changes for which this node has already replied with success to a
+/// `FUNCTION` command. Clients send each change to every primary, so a node accepts it once, and
+/// refuses a second copy as Redis does.
+///
+/// The changes are forgotten at a restart, which only lets one more repeated command succeed. Any
+/// thread may use this class.
 final class AnsweredChanges: Sendable {
     /// For each library, the revision of its load or its deletion.
     private let revisions = Mutex<[String: Revision]>([:])
 
-    /// Whether this node has answered the latest change of the library.
+    /// Whether this node has already replied with success to a command for the library's latest
+    /// change.
     func includes(_ name: String, in table: FunctionTable) -> Bool {
         revisions.withLock { $0[name] } == table.revision(of: name)
     }
@@ -37,7 +41,7 @@ extension FunctionTable {
 }
 
 extension ClusterService {
-    /// `FUNCTION LOAD` and `FUNCTION RESTORE`.
+    /// Loads libraries into the whole cluster, for `FUNCTION LOAD` and `FUNCTION RESTORE`.
     ///
     /// - Returns: The names of the libraries.
     package func loadFunctions(
@@ -51,14 +55,15 @@ extension ClusterService {
             guard isFirstRepeat(of: name, in: table) else { throw .libraryExists(name) }
         }
         try await make(.load(libraries, policy), of: table).commit()
-        // Another client may have changed a library again.
+        // Record as answered only the libraries that still have this request's code, because
+        // another client may have replaced one meanwhile.
         let latest = view.state.functions
         let loaded = libraries.filter { latest.libraries[$0.name]?.code == $0.code }
         published.answeredChanges.add(loaded.map(\.name), in: latest)
         return names
     }
 
-    /// `FUNCTION DELETE`.
+    /// Deletes a library from the whole cluster, for `FUNCTION DELETE`.
     package func deleteFunctions(ofLibrary name: String) async throws(ClusterError) {
         try authorize(.admin)
         let table = try await stableState().functions
@@ -70,9 +75,9 @@ extension ClusterService {
         if latest.libraries[name] == nil { published.answeredChanges.add([name], in: latest) }
     }
 
-    /// `FUNCTION FLUSH`. Tools send it to reset a server, so on a standalone node without libraries
-    /// it works without a leader. A member of a larger cluster asks the leader first, because it
-    /// may have missed a library.
+    /// Deletes all libraries, for `FUNCTION FLUSH`. Tools send that command to reset a server, so
+    /// on a standalone node without libraries it works without a leader. A member of a larger
+    /// cluster asks the leader first, because it may have missed a library.
     package func flushFunctions() async throws(ClusterError) {
         try authorize(.admin)
         let view = view
@@ -83,7 +88,12 @@ extension ClusterService {
         published.answeredChanges.add(table.deletions.map(\.id), in: table)
     }
 
-    /// Whether another node has made the library's latest change, and no client has sent it here.
+    /// Whether a command that repeats the library's latest change should succeed instead of failing
+    /// as a duplicate.
+    ///
+    /// Redis clients send `FUNCTION LOAD` and `FUNCTION DELETE` to every primary, but here the
+    /// first primary already applies the change to the whole cluster. So each other node accepts
+    /// the same command once.
     private func isFirstRepeat(of name: String, in table: FunctionTable) -> Bool {
         view.state.nodes.count > 1 && table.revision(of: name) != nil
             && !published.answeredChanges.includes(name, in: table)

@@ -29,6 +29,8 @@ extension ClusterService {
             .load(libraries, .replace), of: table, count: table.libraries[name] == nil ? 1 : 0)
     }
 
+    /// Deletes a function library from the whole cluster.
+    ///
     /// - Throws: ``ClusterError/unknownLibrary(_:)``.
     package func deleteLibrary(named name: String) async throws(ClusterError) -> PlannedChange<
         AccessOutcome
@@ -44,7 +46,8 @@ extension ClusterService {
         of backup: ClusterState
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try authorize(.admin)
-        // A repeated request changes nothing, whatever has become of the libraries.
+        // A retry with the same idempotency key loads nothing, even if the libraries have been
+        // changed or deleted since the first attempt.
         let sources = receipt == nil ? backup.functions.libraries.map(\.code) : []
         return try await replaceLibraries(sources)
     }
@@ -81,7 +84,8 @@ extension ClusterService {
         return libraries
     }
 
-    /// Commits the change, unless the table refuses it or has it already.
+    /// Prepares the commit of a change to the libraries. Nothing is committed if the change
+    /// conflicts with the libraries in `table`, or would leave them as they are.
     ///
     /// - Parameter count: The number to report as ``AccessOutcome/count``.
     func make(

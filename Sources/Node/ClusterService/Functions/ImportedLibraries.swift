@@ -8,16 +8,16 @@ package import RDBFormat
 /// Each primary of the source has its own libraries. The cluster gets the version that has arrived
 /// last. A library is deleted when all primaries that had it have deleted it.
 package struct ImportedLibraries: Sendable {
-    /// The sources that have each library.
+    /// For each library name, the indices of the source primaries that have the library.
     private var holders: [String: Set<Int>] = [:]
-    /// The libraries that the log lacks.
+    /// The code of the libraries that are not yet committed to the Raft log, by name.
     private var loads: [String: [UInt8]] = [:]
     private var deletions: Set<String> = []
     private var refusals: [ClusterError] = []
 
     package init() {}
 
-    /// Whether the log has all changes.
+    /// Whether all loads and deletions have been committed to the Raft log.
     package var isWritten: Bool { loads.isEmpty && deletions.isEmpty }
 
     package mutating func note(_ command: LibraryCommand, of source: Int) {
@@ -86,7 +86,8 @@ package struct ImportedLibraries: Sendable {
 }
 
 extension ClusterService {
-    /// Why an import could not bring these libraries; nil if it can. It changes nothing.
+    /// Checks whether the cluster would accept these libraries from an import, without loading
+    /// them. Returns the reason if it would not.
     func refusal(ofLibraries sources: [[UInt8]]) async -> LeftOut? {
         guard !sources.isEmpty else { return nil }
         do throws(ClusterError) {
@@ -101,7 +102,8 @@ extension ClusterService {
 }
 
 extension FunctionTable {
-    /// Names the libraries whose code these sources change.
+    /// Returns warnings about the existing libraries that `sources` would replace with different
+    /// code.
     func warnings(replacingBy sources: [[UInt8]]) -> [ChangePlan.Warning] {
         let names = sources.compactMap { source -> String? in
             guard let name = try? LibraryCompiler.name(of: source), let known = libraries[name]

@@ -6,7 +6,8 @@ import LuaSandbox
 ///
 /// It is an actor, so clients that send slow libraries occupy one thread at most.
 actor LibraryCompiler {
-    /// Ends the load of a library after the same time as Redis.
+    /// Aborts a library's Lua code if loading it exceeds the time limit, which is the same as in
+    /// Redis.
     private final class Timeout: ScriptSupervisor {
         private let control: any ControlPlane
         private let deadline: Instant
@@ -28,7 +29,7 @@ actor LibraryCompiler {
     /// holds its own copy of that memory.
     private static let memoryLimit = 64 << 20
 
-    /// Reads the name from the first line.
+    /// Reads the library's name from the first line of its source.
     static func name(of source: [UInt8]) throws(ClusterError) -> String {
         guard source.count <= FunctionLibrary.codeByteLimit else { throw .libraryTooLarge }
         return try withSource(source) { bytes throws(ScriptError) in
@@ -36,6 +37,8 @@ actor LibraryCompiler {
         }
     }
 
+    /// Runs the library's source, and returns the library with the functions that it registers.
+    ///
     /// - Parameter control: Provides the clock, and knows whether this node may run Lua.
     func compile(
         _ source: [UInt8], by control: any ControlPlane

@@ -6,8 +6,8 @@ import EmberCluster
 import KeyArchive
 
 extension ClusterService {
-    /// The points in time to which a lost shard's slots are restored, and the writes that are lost
-    /// through damage to the archive.
+    /// Finds in the archive the points in time to which a lost shard's slots can be restored. Also
+    /// returns the writes that would be lost because the archive is damaged.
     ///
     /// - Throws: ``ClusterError/notReady(_:)`` while the archive cannot be read.
     func readings(
@@ -16,7 +16,8 @@ extension ClusterService {
         guard !lost.slots.isEmpty else { return ([], nil) }
         let found = try await withArchive {
             archive throws(ArchiveError) -> ([SlotReading], LossByDamage?)? in
-            // After the loss of a quorum, the log may not know the last manifests.
+            // Read the latest manifest from the archive itself, because a Raft log that was
+            // recovered after the loss of a quorum may not know of it.
             guard var catalog = try await archive.location.catalog(of: state.id) else {
                 guard state.archive.summary.manifest > 0 else { return nil }
                 throw .unavailable("the archive location has no manifest of this cluster")

@@ -10,7 +10,7 @@ import KeyArchive
 package struct ShardRecoverySubmission: Sendable {
     package let shards: [ShardID]
     package var source = ShardRecoveryRequest.Source.archive
-    /// In Unix milliseconds; nil for the last time that can be restored.
+    /// The time to restore to, in Unix milliseconds; nil for the latest restorable time.
     package var time: Int64?
     /// The shards that should get the slots; empty to let the cluster choose.
     package var targets: [ShardID] = []
@@ -46,7 +46,8 @@ extension ClusterService {
     private typealias Part = ShardRecoveryRequest.Part
     private typealias Preview = ChangePlan.ShardRecoveryPreview
 
-    /// The time for counting the keys of all lost shards. The slots stay unserved meanwhile.
+    /// The time limit for counting the archived keys of all lost shards. It is short, because their
+    /// slots are not served meanwhile.
     private static let countingTime = Duration.seconds(3)
 
     func recoverShards(
@@ -123,7 +124,8 @@ extension ClusterService {
                 let (readings, loss) = try await readings(of: part, in: state)
                 if let loss {
                     plan.add(loss.risk(of: "shard:\(part.shard)", timeText: submission.timeText))
-                    // The override accepts this time, and no earlier one.
+                    // Pin the restore time. A client that overrides this risk accepts the loss back
+                    // to this time, but not a greater loss from later damage.
                     preview.request.parts[index].time = readings.map(\.reading.time).max()
                     preview.request.parts[index].replacesKeys =
                         !state.unrecoveredSlots(of: part.shard).isEmpty
@@ -194,7 +196,8 @@ extension ClusterService {
 }
 
 extension ClusterState {
-    /// The job that is making this recovery, or has made it.
+    /// Returns the running or finished operation that already does what the submission asks for, if
+    /// there is one.
     ///
     /// - Throws: ``ClusterError/conflictingJob(_:)`` if one of the shards is being recovered in
     ///   another way.
@@ -214,8 +217,8 @@ extension ClusterState {
         }
     }
 
-    /// The part of a recovery that concerns one lost shard, without its receivers. It continues the
-    /// shard's last recovery if that has left slots unrecovered.
+    /// Builds the recovery request for one lost shard, without yet choosing the shards that receive
+    /// its slots. It continues the shard's last recovery if that has left slots unrecovered.
     fileprivate func part(
         of shard: ShardID, for submission: ShardRecoverySubmission, at time: Int64
     ) throws(ClusterError) -> ShardRecoveryRequest.Part {

@@ -18,7 +18,8 @@ struct ReceiverChoice {
     private var rooms: [NodeID: Int]
     /// The spares that can still be given a role, those with the most memory first.
     private var spares: [ClusterNode] = []
-    /// The primaries of shards that have replicas and no slots. They are as good as spares.
+    /// The primaries of shards that have replicas but no slots. Like spares, they can receive all
+    /// slots of a lost shard.
     private var idlePrimaries: [ClusterNode] = []
     /// The replicas that each receiver gets. One spare may receive several lost shards.
     private var replicas: [ShardID: [NodeID]] = [:]
@@ -34,7 +35,8 @@ struct ReceiverChoice {
             .mapValues { $0.limit.byteCount - $0.byteCount }
         self.rooms = rooms
         let state = view.state
-        // A spare that another recovery has chosen has no slots until the quarantine has ended.
+        // Exclude the spares that another recovery has chosen. They still appear to be free,
+        // because they get their slots only once the former owner can no longer be serving them.
         let chosen = state.shardRecoveries.flatMap { $0.recoveryRequest?.receivers ?? [] }
         let free = state.nodes.filter { node in
             state.role(of: node.id) == .primary && !state.holdsKeys(node.shard)
@@ -58,7 +60,8 @@ struct ReceiverChoice {
         for index in parts.indices {
             var slots = movingSlots(of: parts[index], among: parts).subtracting(taken)
             taken = taken.union(slots)
-            // The target of an open slot has some of its keys.
+            // A slot that was being moved key by key goes to the target of that move, which already
+            // has some of its keys.
             for open in state.openSlots where slots.contains(open.slot) {
                 guard !submission.shards.contains(open.target) else { continue }
                 parts[index].receivers.append(Receiver(open.target, of: SlotSet(open.slot)))
@@ -126,7 +129,7 @@ struct ReceiverChoice {
         if let idle = idlePrimaries.first, byteCount <= rooms[idle.id] ?? .max {
             return [idlePrimaries.removeFirst().shard]
         }
-        // In the order of their slots.
+        // Collect the candidate shards in the order of their slots.
         var serving: [Shard] = []
         for run in state.slots.runs where !serving.contains(where: { $0.id == run.shard }) {
             guard let shard = state.shards[run.shard] else { continue }
@@ -144,7 +147,8 @@ struct ReceiverChoice {
         return (unlimited.isEmpty ? shards : unlimited).map(\.id)
     }
 
-    /// Gives each shard a share by its free memory, or an equal share if one has no limit.
+    /// Divides the slots among the shards in proportion to their free memory, or equally if any of
+    /// them has no memory limit.
     private func divide(_ slots: SlotSet, among shards: [ShardID]) -> [Receiver] {
         let known = shards.compactMap { state.shards[$0].flatMap { rooms[$0.primary] } }
         let weights = (known.count == shards.count ? known : shards.map { _ in 1 })
@@ -165,7 +169,8 @@ struct ReceiverChoice {
         guard let primary = state.shards[shard]?.primary, let room = rooms[primary] else { return }
         rooms[primary] = room - byteCount
         guard byteCount > max(room, 0) else { return }
-        // The estimate can be up to a quarter too high.
+        // The memory estimate can be up to a quarter too high, so the shortage is certain only if
+        // four fifths of the estimate do not fit either.
         let isCertain = byteCount / 5 * 4 > room
         let message = """
             shard \(shard.short) would receive about \(byteCount) bytes, but has room for \

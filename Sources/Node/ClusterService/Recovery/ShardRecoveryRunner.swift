@@ -37,8 +37,8 @@ package struct ShardRecoveryRunner: Sendable {
                 .membership(change), createdBy: Job.creator(forRecovery: job.id))
             guard await attempt(.createJob(step)) else { return }
         case .assign:
-            // Check the archive first, because assigning the slots invalidates the lost shards' own
-            // keys.
+            // Check that the archive can restore the slots before reassigning them. Afterwards, the
+            // keys on the lost nodes are outdated, even if those nodes come back.
             if let request = job.recoveryRequest, request.source == .archive {
                 for part in request.parts { _ = try await acceptedReadings(of: part, in: state) }
             }
@@ -60,8 +60,9 @@ package struct ShardRecoveryRunner: Sendable {
         if !job.blockers.isEmpty { try await service.commit(.blockJob(job.id, [])) }
     }
 
-    /// Commits a step that another change may have overtaken. A refusal does not end the job,
-    /// because the next round chooses its step anew.
+    /// Commits a step of a recovery, and returns whether that has succeeded. A concurrent change
+    /// may cause a refusal, which does not end the recovery, because the next round chooses its
+    /// step anew.
     private func attempt(_ command: ClusterCommand) async -> Bool {
         if (try? await service.commit(command)) != nil { return true }
         await service.control.sleep(for: service.archiveSettings.interval / 4)
@@ -71,7 +72,8 @@ package struct ShardRecoveryRunner: Sendable {
     /// Records the error of a step. A permanent error fails the job. After a temporary one, such as
     /// an unreadable archive, the job keeps waiting without a time limit.
     private func report(_ error: ClusterError, of job: Job) async {
-        // If the log does not take the entry, the next round meets the same error.
+        // A failed commit can be ignored here, because the next round gets the same error and
+        // reports it again.
         if !error.isRetryable {
             _ = try? await service.commit(
                 .endJob(job.id, .failed(error), at: service.wallMilliseconds()))

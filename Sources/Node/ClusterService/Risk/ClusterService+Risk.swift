@@ -11,8 +11,8 @@ extension ClusterService {
     /// Retries are not checked again, and the node's own changes have their own rules.
     private var checksRisk: Bool { receipt == nil && (context != nil || !caller.isNode) }
 
-    /// A change whose commit first checks the plan, and is refused if that has a risk which the
-    /// client has not overridden.
+    /// Returns a change that checks its plan before it commits. The commit is refused if the plan
+    /// has a risk that the client has not overridden.
     ///
     /// - Parameter view: The view that the use case has already read; nil for the latest.
     func reviewed<Value>(
@@ -39,18 +39,20 @@ extension ClusterService {
         let errors = try await plan(view).overriding(context?.overrides ?? implied).blockers
         let risks = errors.flatMap(\.overridable)
         guard !risks.isEmpty || errors.contains(where: \.contradictsSpec) else { return }
-        // An override would not help against any other blocker, so that one comes first.
+        // If there is a permanent error that cannot be overridden, throw that one, because
+        // overriding the risks would not let the request succeed.
         throw errors.first { $0.overridable.isEmpty && !$0.isRetryable } ?? .blocked(risks)
     }
 
-    /// Checks a step that a Redis command takes without a plan. Most risks must not stop such
-    /// commands, so only two are checked.
+    /// Checks a cluster change that a Redis command makes. Such commands have no dry run and no
+    /// overrides, so only the two risks below can stop them.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` if it contradicts the spec, or takes slots from a
     ///   replica with keys that its primary has lost.
     func checkUnplanned(_ step: Impact.Step) throws(ClusterError) {
         let view = view
-        // A request with a context has been reviewed already, with its overrides.
+        // Skip this check for a request that has a `context`, because its risks have already been
+        // reviewed, taking its overrides into account.
         let guardsLostKeys =
             context == nil && view.state.impairments.contains { $0.cause == .primaryLostKeys }
         guard checksRisk, view.state.enforcedSpec != nil || guardsLostKeys else { return }
@@ -94,6 +96,9 @@ extension ClusterService {
         }
     }
 
+    /// Commits the command after `check` has passed. If a concurrent change invalidates the check,
+    /// both are repeated, up to three times in all.
+    ///
     /// - Parameter check: Reviews the change, and returns the condition that it has relied on.
     private func commit(
         _ command: ClusterCommand, after check: () async throws(ClusterError) -> Precondition?
@@ -215,7 +220,7 @@ extension ChangePlan {
         blockers.append(.blocked([blocker]))
     }
 
-    /// The same plan, in which the blockers with these names are only warnings.
+    /// Returns a copy of the plan in which the blockers with these codes are only warnings.
     func overriding(_ codes: Set<Blocker.Code>) -> ChangePlan {
         var plan = self
         plan.blockers = []
@@ -266,7 +271,8 @@ extension ClusterView {
         guard let missed else { return false }
         let histories = state.failovers.compactMap { $0.candidate(node)?.position?.history }
         if histories.contains(where: { $0 >= missed.id }) { return false }
-        // The autopilot has removed it. It would set its keys aside if it came back.
+        // If the node is no longer a member, it counts only if the autopilot has removed it. It may
+        // then still come back, and set its keys aside.
         guard let member = state.nodes[node] else {
             return state.tombstones[node]?.mayReturn == true
         }
@@ -276,8 +282,9 @@ extension ClusterView {
 }
 
 extension FailoverRecord {
-    /// Whether the successor may lack more than the latest writes of a failed primary. A primary
-    /// whose damaged files were repaired looks like any other that has restarted with unknown loss.
+    /// Whether this failover may have lost more than the failed primary's latest writes. That
+    /// includes any restart with an unknown loss, because it cannot be distinguished from a restart
+    /// after damaged files were repaired.
     fileprivate var mayHaveLostKeys: Bool {
         guard account.lostBytes != 0 else { return false }
         let verdict = candidate(primary)?.verdict

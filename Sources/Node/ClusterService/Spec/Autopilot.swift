@@ -6,18 +6,19 @@ import RaftConsensus
 /// It runs as a task, so that a large plan delays no heartbeat. It keeps no state that the next
 /// leader needs. It takes one step of a plan, and then plans again.
 package struct Autopilot: Sendable {
-    /// The leader plans at least this often, because the planner's waiting times can expire without
-    /// a change of the view.
+    /// The leader plans at least this often, because a delay in the planner, such as the wait
+    /// before a repair, can expire while the cluster state stays the same.
     private static let planInterval = Duration.seconds(1)
     /// The pause between two plans of a cluster that keeps changing.
     private static let planPause = Duration.milliseconds(50)
-    /// The nodes are asked for their memory at most this often, however many steps there are.
+    /// The shortest time between two queries of the nodes' memory use, however many steps the
+    /// autopilot takes.
     private static let surveyInterval = Duration.seconds(1)
     /// The interval between memory queries while the plan has only blockers, which may last for
     /// days.
     private static let blockedSurveyInterval = Duration.seconds(5)
-    /// The nodes are asked for their memory at least this often, because a shard can outgrow the
-    /// memory of a replica.
+    /// The longest time between two queries of the nodes' memory use. They are repeated because a
+    /// shard can outgrow the memory of a replica.
     private static let surveyAgeLimit = Duration.seconds(30)
 
     /// The result of the last memory query: the answers, when they arrived, the applied log index
@@ -48,7 +49,8 @@ package struct Autopilot: Sendable {
                     continue
                 }
             } catch {
-                // A refused step also adds a log entry, so retry quickly only after a lost race.
+                // Retry quickly only if a concurrent change has failed the step's precondition.
+                // Other errors would recur, and each refused step adds an entry to the Raft log.
                 if case .preconditionFailed = error {} else { pause = Self.planInterval }
             }
             await service.control.sleep(for: pause)
@@ -82,8 +84,8 @@ package struct Autopilot: Sendable {
                 || service.published.plans.needsRefresh(in: view, at: service.now())
         else { return false }
         var readings = service.sampledReadings(for: spec, in: view)
-        // Discard the answers if a maintenance has ended since, because its client may have stopped
-        // a node after that node answered.
+        // Discard the nodes' answers if a maintenance window has ended since the query, because a
+        // node may have been stopped in that window after it answered.
         if view.state.hasEndedMaintenance(after: survey?.index ?? .max) { survey = nil }
         let age = survey?.time.duration(to: service.now()) ?? Self.surveyAgeLimit
         let recent = age < Self.blockedSurveyInterval ? survey?.readings : nil
@@ -117,8 +119,8 @@ package struct Autopilot: Sendable {
         return plan.needsMemory(in: state) ? blockedSurveyInterval : surveyAgeLimit
     }
 
-    /// Ends an operator's job of applying the plan, once the cluster has converged or only blockers
-    /// are left. Returns whether it has ended a job.
+    /// Ends the operation that an operator has started to apply the plan, once the cluster has
+    /// converged or only blockers are left. Returns whether it has ended one.
     private func endPlanJob(
         after plan: ClusterPlan, in view: ClusterView
     ) async throws(ClusterError) -> Bool {
@@ -146,7 +148,8 @@ package struct Autopilot: Sendable {
 }
 
 extension ClusterView {
-    /// Whether this node leads, and has applied all that is committed.
+    /// Whether this node is the Raft leader, has applied all committed entries, and has not stopped
+    /// serving in order to join another cluster.
     var isLeading: Bool {
         raft.role == .leader && raft.applied == raft.commit && state.seal == nil
             && remembered == nil
@@ -165,8 +168,8 @@ extension ClusterPlan {
         lacksRoom || steps.contains { if case .migration = $0.job { true } else { false } }
     }
 
-    /// Whether steps may become ready by themselves. Waiting for a full window of load measurements
-    /// does not count.
+    /// Whether the plan is waiting for something that needs no operator, so that more steps may
+    /// follow. Waiting for enough load measurements does not count.
     fileprivate var isWaiting: Bool {
         blockers.contains { $0.code == .waiting && $0.goal != .load }
     }

@@ -6,8 +6,8 @@ package import EmberCluster
 import GossipProtocol
 
 extension ClusterService {
-    /// Prepares the job of a maintenance. The caller's overrides extend the risks that the request
-    /// tolerates.
+    /// Prepares the operation that requests a maintenance window. Risks that the client has
+    /// overridden are added to those that the request tolerates.
     ///
     /// A dry run says whether the nodes could stop now. The real request is refused only for a risk
     /// that waiting cannot remove.
@@ -49,7 +49,8 @@ extension ClusterService {
         change.steps = prospect.reinforced.map {
             .change(ChangeSummary("add_replica", of: "shard:\($0)"))
         }
-        // The steps above remove these blockers.
+        // If there are enough spares for the `add_replica` steps above, omit the blockers that only
+        // wait for a spare.
         let hasSpares =
             !prospect.reinforced.isEmpty && prospect.reinforced.count <= plan.freeSpareCount
         let blockers = plan.blockers.filter { !(hasSpares && $0.awaitsSpare) }
@@ -65,9 +66,9 @@ extension ClusterService {
         return change
     }
 
-    /// Asks the nodes involved in the plans for their current boots, and before a handover also for
-    /// their memory use. With synchronous durability, the primaries are also asked which replicas
-    /// are connected.
+    /// Queries the nodes that the maintenance plans involve. Each reports its boot (the identity of
+    /// its current process), and before a handover also its memory use. With synchronous
+    /// durability, the primaries also report which replicas are connected.
     func readings(for plans: [MaintenancePlan], in view: ClusterView) async -> MaintenanceReadings {
         let nodes = Set(plans.flatMap(\.participants)).sorted()
         var readings = MaintenanceReadings()
@@ -85,7 +86,8 @@ extension ClusterService {
             readings.boots?[node] = boot
             readings.restartRisks[node] = risk
         }
-        // A handover may have ended meanwhile, and a link to the former primary does not count.
+        // Use the latest state: a handover may have ended during the queries, and a replica that is
+        // connected to the former primary does not count as connected.
         let latest = self.view.state
         for shard in view.state.shards
         where latest.shards[shard.id]?.primarySince != shard.primarySince {
@@ -94,11 +96,15 @@ extension ClusterService {
         return readings
     }
 
-    /// - Throws: ``ClusterError/unknownJob(_:)``, also for a job of another kind.
+    /// Returns the maintenance whose id is `text`.
+    ///
+    /// - Throws: ``ClusterError/unknownJob(_:)``, also if the id belongs to another kind of
+    ///   operation.
     package func maintenance(_ text: String) async throws(ClusterError) -> Maintenance {
         guard let id = JobID(text) else { throw .unknownJob(text) }
         if let known = view.state.maintenance(id) { return known }
-        // It may have been asked for through another node a moment ago.
+        // Catch up with the leader, because the maintenance may have been requested through another
+        // node a moment ago.
         guard let found = try await planningView().state.maintenance(id) else {
             throw .unknownJob(text)
         }
@@ -137,7 +143,8 @@ extension ClusterService {
         _ text: String
     ) async throws(ClusterError) -> PlannedChange<Maintenance> {
         var found = try await maintenance(text)
-        // The client may have heard of the grant from another node.
+        // Check the latest state, because another node may already have reported the window to the
+        // client as granted.
         if found.state == .waiting {
             found = try await planningView().state.maintenance(found.id) ?? found
         }
@@ -150,8 +157,9 @@ extension ClusterService {
 }
 
 extension ClusterView {
-    /// Adds the current boots of the nodes to the request. A retried request gets those of its
-    /// first attempt instead, because the log only recognizes a retry that is equal in every field.
+    /// Records in the request which process (boot) each node is running, so that a restart can be
+    /// detected. A retried request gets the values of its first attempt instead, because the Raft
+    /// log only recognizes a retry that is equal in every field.
     fileprivate func addingProcesses(
         to request: MaintenanceRequest, idempotencyKey key: String?
     ) -> MaintenanceRequest {

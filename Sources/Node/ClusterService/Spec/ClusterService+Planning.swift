@@ -22,7 +22,8 @@ extension ClusterService {
         return ClusterPlan(for: spec, in: view, readings: readings, at: now())
     }
 
-    /// Adds the nodes' current memory to `sampled`, and that of the slots if the draft needs it.
+    /// Returns `sampled` with the current memory use of each node. The memory use of each slot is
+    /// added too if the `draft` plan needs it.
     func readings(
         for draft: ClusterPlan, in view: ClusterView, beside sampled: PlannerReadings
     ) async -> PlannerReadings {
@@ -32,8 +33,8 @@ extension ClusterService {
         return readings
     }
 
-    /// The load of the last window, and the memory as it was a short while ago. Empty on a node
-    /// that does not watch the load for such a spec.
+    /// Returns the leader's recent measurements of load and memory use. They are empty if this node
+    /// has not been measuring the load in the way that `spec` asks for.
     func sampledReadings(for spec: ClusterSpec, in view: ClusterView) -> PlannerReadings {
         guard var samples = published.load.samples(for: spec, in: view) else {
             return PlannerReadings()

@@ -5,7 +5,7 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// The pause of a reader that waits for the next plan.
+    /// How often a request checks whether a new plan is available, while it waits for one.
     private static let planPollInterval = Duration.milliseconds(25)
 
     /// Replaces the spec. A dry run also shows the steps that the planner would take, and their
@@ -21,8 +21,8 @@ extension ClusterService {
         }
     }
 
-    /// The entry that stores the spec, after a review of its risks. Only a change of the shard
-    /// count can be blocked, so other changes skip the review.
+    /// Checks the risks of the new spec, and returns the Raft log entry that stores it. Only a
+    /// change of the shard count can be blocked, so other changes skip the check.
     private func reviewedEntry(
         specifying spec: ClusterSpec, in view: ClusterView
     ) async throws(ClusterError) -> ClusterCommand {
@@ -34,8 +34,9 @@ extension ClusterService {
         return .automate(.specify(withAcceptedRisk(spec, in: view.state)))
     }
 
-    /// The spec with `acceptsKeyLoss` set from the client's overrides. An override applies to one
-    /// spec, and sending the same spec again without the override does not revoke it.
+    /// Returns the spec with `acceptsKeyLoss` set if the client has overridden the risk of losing
+    /// keys. The override applies only to this spec, and sending the same spec again without the
+    /// override does not revoke it.
     private func withAcceptedRisk(_ spec: ClusterSpec, in state: ClusterState) -> ClusterSpec {
         var spec = spec
         spec.acceptsKeyLoss = true
@@ -67,8 +68,9 @@ extension ClusterService {
         return entry(.automate(.specify(nil))).then { _ in true }
     }
 
-    /// The plan of the cluster's spec; nil if it has none. It shows all that was committed before
-    /// the call. Readers share their plans, so any number of them causes little work.
+    /// Returns the plan for the cluster's spec, or nil if there is no spec. The plan reflects every
+    /// change that was committed before the call. Concurrent callers share one plan, so many
+    /// callers cause little extra work.
     ///
     /// - Throws: What ``linearizableView()`` throws.
     package func specPlan() async throws(ClusterError) -> SpecReading? {
@@ -96,7 +98,8 @@ extension ClusterService {
         return reading
     }
 
-    /// The same change, whose dry run also shows the planner's steps after its command.
+    /// Extends the dry run of `change` with the steps that the planner would take once `command`
+    /// has been applied.
     ///
     /// - Parameter input: The part of the state that matters to the planner. If the command leaves
     ///   it as it is, no steps are shown.
@@ -118,8 +121,8 @@ extension ClusterService {
         }
     }
 
-    /// Starts the job that lets the autopilot take the steps which it otherwise only advises. If
-    /// such a job is running, that job is returned.
+    /// Starts an operation during which the autopilot also takes the steps that it otherwise only
+    /// advises. If such an operation is already running, it is returned instead.
     func applyPlan(
         _ request: PlanRequest, createdBy author: String, idempotencyKey key: String?
     ) -> PlannedChange<Job> {
@@ -155,7 +158,7 @@ extension ChangePlan {
 }
 
 extension ClusterPlan {
-    /// The steps that take a member from a shard with keys, and give that shard no other one.
+    /// The steps that remove a member from a shard that has keys, without adding a replacement.
     fileprivate var reductions: [MemberChange] {
         let changes = steps.compactMap { step -> MemberChange? in
             if case .membership(let change) = step.job { change } else { nil }

@@ -6,9 +6,9 @@ package import EmberCluster
 
 /// A field of the spec that gets another value.
 package struct FieldChange: Hashable, Sendable {
-    /// As in the API, such as `modes.shape`.
+    /// The field's name in the API, such as `modes.shape`.
     package let name: String
-    /// Nil if the cluster has no spec yet.
+    /// The value before the change; nil if the cluster has no spec yet.
     package let oldValue: String?
     package let newValue: String
 }
@@ -35,7 +35,8 @@ extension ClusterService {
             return plan
         } commit: { () throws(ClusterError) in
             do throws(ClusterError) { try await change.commit() } catch {
-                // Do not retry if the failed condition may be the client's own.
+                // Retry after a concurrent change of the spec. But if the client has sent a
+                // precondition of its own, that one has failed, and the client must get the error.
                 guard case .preconditionFailed = error, context?.condition == nil else {
                     throw error
                 }
@@ -44,7 +45,8 @@ extension ClusterService {
         }
     }
 
-    /// The same service, whose entry has this condition unless the client has sent its own.
+    /// Returns a copy of the service that commits its change only if `condition` holds. A
+    /// precondition that the client has sent takes precedence.
     private func expecting(_ condition: Precondition) -> ClusterService {
         precondition(context?.key == nil, "\(caller.action) takes no idempotency key")
         return with(

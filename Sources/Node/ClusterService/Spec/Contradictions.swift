@@ -8,8 +8,8 @@ import EmberCluster
 import GossipProtocol
 
 extension Impact {
-    /// The refusal of a step that moves the number of shards or replicas further from a spec in the
-    /// mode `auto`; nil for other steps. It cannot be overridden.
+    /// Returns an error if the step moves the number of shards or replicas further from a spec in
+    /// the mode `auto`, and nil otherwise. The client cannot override this error.
     func contradiction(
         of step: Step, since before: Impact, in view: ClusterView
     ) -> ClusterError? {
@@ -50,7 +50,8 @@ extension Impact {
 }
 
 extension ClusterView {
-    /// The refusal of one more replica, for a node that is no member yet.
+    /// Returns an error if adding a new node to the shard would give it more replicas than the spec
+    /// allows.
     func contradiction(ofAddingReplicaTo shard: Shard) -> ClusterError? {
         guard let spec = state.enforcedSpec, !state.slots.slots(of: shard.id).isEmpty else {
             return nil
@@ -89,7 +90,8 @@ extension ClusterState {
                 """)
     }
 
-    /// The spec, if the autopilot restores its counts by itself.
+    /// The spec, if the autopilot enforces its numbers of shards and replicas (the mode `auto`);
+    /// otherwise nil.
     var enforcedSpec: ClusterSpec? { automation.spec.flatMap { $0.shapeMode == .auto ? $0 : nil } }
 }
 

@@ -16,8 +16,8 @@ final class LoadMonitor: Sendable {
 
     private let state = Mutex<Samples?>(nil)
 
-    /// The stored samples; nil unless they were taken in this term, and with the spec's measure and
-    /// window.
+    /// Returns the stored samples. They are nil unless they were taken in the current Raft term,
+    /// with the load metric and the time window that the spec asks for.
     func samples(for spec: ClusterSpec, in view: ClusterView) -> Samples? {
         guard let samples = state.withLock({ $0 }), spec.loadMode != .off,
             samples.term == view.raft.term, samples.window.measure == spec.measure,
@@ -80,7 +80,8 @@ struct LoadSampler: Sendable {
 }
 
 extension ClusterView {
-    /// The spec, if this node leads, the mode `load` is not off, and slots can move.
+    /// The spec, if this node should measure the load for it: the node is the leader, the spec's
+    /// mode `load` is not off, and the cluster has slots that can move. Otherwise nil.
     fileprivate var specWatchingLoad: ClusterSpec? {
         guard raft.role == .leader, remembered == nil, !state.hasDatabases else { return nil }
         return state.automation.spec.flatMap { $0.loadMode == .off ? nil : $0 }

@@ -6,7 +6,8 @@ import RaftConsensus
 /// ends those that are over. For those that wait, it moves primaries and the Raft leadership off
 /// their nodes, and then grants them. `MaintenancePlan` has the rules.
 package struct MaintenanceGranter: Sendable {
-    /// Health and time change without an entry of the log, so the loop runs at least this often.
+    /// The loop runs at least this often, because a node's health can change, and a maintenance can
+    /// expire, without a new Raft log entry to wake the loop.
     private static let grantInterval = Duration.milliseconds(200)
     /// The pause between two rounds in a cluster that keeps changing.
     private static let grantPause = Duration.milliseconds(10)
@@ -33,7 +34,8 @@ package struct MaintenanceGranter: Sendable {
             do {
                 if view.isLeading, try await serveMaintenances(in: view, expired) { continue }
             } catch {
-                // A refused step also adds a log entry, so retry quickly only after a lost race.
+                // Retry quickly only if a concurrent change has failed the step's precondition.
+                // Other errors would recur, and each refused step adds a Raft log entry.
                 if case .preconditionFailed = error {} else { pause = Self.grantInterval }
             }
             await service.control.sleep(for: pause)
@@ -73,17 +75,17 @@ package struct MaintenanceGranter: Sendable {
                 in: view)
             return true
         }
-        // A granted maintenance has steps again if one of its nodes has become a primary or the
-        // leader.
+        // A maintenance that is already granted needs work again if one of its nodes has since
+        // become a primary or the leader.
         let drafts = open.map { (maintenance: $0, plan: MaintenancePlan(for: $0, in: view)) }
             .filter { $0.maintenance.state == .waiting || !$0.plan.steps.isEmpty }
         var readings = await service.readings(
             for: drafts.map(\.plan).filter(\.blockers.isEmpty), in: view)
         if Mutant.nodesNotProbed.isPlanted { readings.boots = nil }
-        // The answers took a while, so the steps follow from the latest view.
+        // Querying the nodes took time, so choose the steps from the latest cluster state.
         let latest = service.view
-        // Start over if a maintenance has changed its state, because its client may have stopped a
-        // node after that node answered.
+        // Start over if a maintenance was granted or has ended during the queries, because one of
+        // its nodes may have been stopped after it answered.
         guard latest.isLeading,
             open.allSatisfy({ latest.state.maintenance($0.id)?.state == $0.state })
         else { return false }
@@ -163,12 +165,14 @@ package struct MaintenanceGranter: Sendable {
 }
 
 extension ClusterView {
-    /// Whether a maintenance has ended by itself, or has no nodes any more.
+    /// Whether the maintenance should end without a request: its nodes have restarted and it was
+    /// requested to end on their restart, or it has no nodes any more.
     fileprivate func isOver(_ maintenance: Maintenance) -> Bool {
         let endsOnRestart = maintenance.request.endsOnRestart
         if let grant = maintenance.record.grant { return endsOnRestart && hasRestarted(grant) }
-        // Kubernetes stops a pod without waiting for its window. A grant after the restart would
-        // move primaries in vain, and keep other windows waiting until it expires.
+        // A window that is still waiting also ends when its nodes restart, because Kubernetes may
+        // stop a pod without waiting for the grant. Granting it afterwards would move primaries in
+        // vain, and keep other windows waiting until it expires.
         return maintenance.nodes.allSatisfy { node in
             let former = maintenance.request.processes.first { $0.node == node }
             return endsOnRestart && former.map { boot(of: node) > $0.boot } == true
@@ -200,7 +204,8 @@ extension ClusterView {
             else { continue }
             found.append((primary, .notReady("the handover has failed: \(error)")))
         }
-        // The bus leaves out whether a blocker can be overridden, so the record has only its text.
+        // Store a blocker as plain text, because its encoding for the cluster bus would lose
+        // whether it can be overridden.
         return found.prefix(JobBlocker.countLimit).map { node, error in
             var reason = error
             if case .blocked(let blockers) = error { reason = .notReady(blockers[0].message) }

@@ -12,10 +12,12 @@ package struct SpecReading: Sendable {
     package let view: ClusterView
 }
 
-/// The latest plans of this node. Any thread may call it.
+/// Caches the plans that this node has recently made for the cluster's spec. Any thread may call
+/// it.
 ///
-/// Findings and metrics must not wait for other nodes, so they take a local plan or the leader's
-/// last one. A client can wait, and never gets a plan that is older than its request's view.
+/// Findings and metrics must not wait for other nodes, so they use a plan made without querying
+/// them, or the last plan that this node made as the leader. A client can wait, and always gets a
+/// plan that reflects the cluster state at the time of its request.
 final class PlanCache: Sendable {
     /// What a client's request for the plan does next.
     enum Action {
@@ -44,8 +46,8 @@ final class PlanCache: Sendable {
         var local = Entry()
         var ofLeader = Entry()
         var ofClients = Entry()
-        /// The generation of ``PublishedState/content`` just before the view of `ofClients` was
-        /// taken.
+        /// The change counter of ``PublishedState/content``, read just before the plan in
+        /// `ofClients` was made. It shows whether that plan is recent enough for a request.
         var generation: UInt64 = 0
         var isPlanning = false
     }
@@ -66,7 +68,8 @@ final class PlanCache: Sendable {
 
     // MARK: Findings and metrics
 
-    /// The plan that follows from the view alone, without the nodes' readings; nil without a spec.
+    /// Returns a plan made from this node's view of the cluster, without asking other nodes for
+    /// their memory use or load; nil without a spec.
     func localPlan(in view: ClusterView, at now: Instant) -> ClusterPlan? {
         guard let spec = view.state.automation.spec, !view.isStale else {
             state.withLock { $0.local = Entry() }
@@ -74,26 +77,28 @@ final class PlanCache: Sendable {
         }
         let known = state.withLock { $0.local.recent(within: Self.ageLimit, at: now) }
         if let known, known.view.hasSameContent(as: view) { return known.plan }
-        // Two threads may both get here, which does no harm.
+        // Two threads may compute the plan at the same time, which only duplicates the work.
         let reading = SpecReading(plan: ClusterPlan(for: spec, in: view, at: now), view: view)
         state.withLock { $0.local = Entry(reading: reading, time: now) }
         return reading.plan
     }
 
-    /// Whether the last local plan waits for a member, so that time alone can change it.
+    /// Whether the last plan from `localPlan` is waiting for a node. Such a plan can change when
+    /// the wait expires, even if the cluster state stays the same.
     var awaitsMember: Bool {
         state.withLock { $0.local.reading?.plan.blockers ?? [] }.contains {
             $0.code == .waiting && $0.goal == .copies
         }
     }
 
-    /// Keeps a plan that this node has made as the leader, with the nodes' readings.
+    /// Stores a plan that this node has made as the leader, using the nodes' memory use and load.
     func record(_ plan: ClusterPlan, in view: ClusterView, at now: Instant) {
         let reading = SpecReading(plan: plan, view: view)
         state.withLock { $0.ofLeader = Entry(reading: reading, time: now) }
     }
 
-    /// The recorded plan, while the term and the spec are the same.
+    /// Returns the plan that this node last made as the leader; nil if it is too old, or if the
+    /// Raft term or the spec has changed since.
     func leaderPlan(in view: ClusterView, at now: Instant) -> ClusterPlan? {
         recorded(in: view, at: now, within: Self.leaderAgeLimit)
     }
@@ -116,9 +121,11 @@ final class PlanCache: Sendable {
 
     // MARK: Clients
 
-    /// Lets one request plan at a time, with a pause after each plan.
+    /// Decides whether a client's request uses the cached plan, waits, or makes a new plan. Only
+    /// one request plans at a time, with a pause after each plan.
     ///
-    /// - Parameter generation: The plan must be for a view that is at least as new.
+    /// - Parameter generation: The change counter of the published state when the request arrived.
+    ///   A plan made from an older state is not used.
     func request(_ generation: UInt64, at now: Instant) -> Action {
         state.withLock { state in
             let known = state.ofClients.recent(within: Self.ageLimit, at: now)
@@ -130,6 +137,8 @@ final class PlanCache: Sendable {
         }
     }
 
+    /// Ends a request's turn to plan, and caches its result.
+    ///
     /// - Parameter reading: The new plan; nil if there is none to share with other requests.
     func finish(_ reading: SpecReading?, of generation: UInt64, at now: Instant) {
         state.withLock { state in
@@ -141,8 +150,8 @@ final class PlanCache: Sendable {
 }
 
 extension ClusterService {
-    /// The best plan that this node has without asking others; nil without a spec. Only that of the
-    /// leader knows memory and load.
+    /// Returns the best plan that this node has without querying other nodes; nil without a spec.
+    /// Only on the leader does the plan take memory use and load into account.
     package func latestPlan(in view: ClusterView) -> ClusterPlan? {
         published.plans.leaderPlan(in: view, at: now())
             ?? published.plans.localPlan(in: view, at: now())
