@@ -9,8 +9,9 @@ extension ServingGate {
     /// The time for which a thread evicts before its clients have a turn.
     private static let evictionTimeLimit = Duration.milliseconds(1)
 
-    /// Returns the slots in which this node may evict keys now; nil if it may not evict at all.
-    /// Slots that are being moved from or to this node are left out.
+    /// Returns the slots in which this node may evict keys now; nil if it may not evict at all. It
+    /// leaves out slots that are paused for a cutover, held by `MIGRATE`, moving key by key, or
+    /// arriving.
     ///
     /// - Parameter now: In Unix milliseconds.
     package func evictionScope(now: Int64) -> EvictionScope? {

@@ -190,9 +190,10 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         releaseReplies(as: assignment)
     }
 
-    /// The replication offset up to which writes would survive a failover. With synchronous
-    /// replication, all in-sync replicas must have it. With asynchronous replication, one of them
-    /// is enough, and without any, all writes count.
+    /// The replication offset up to which writes are as safe as an acknowledged write. With
+    /// synchronous replication, all in-sync replicas must have it. With asynchronous replication,
+    /// one of them is enough, and without any, all writes count. It is 0 while the primary refuses
+    /// writes for lack of replicas.
     package var securedOffset: UInt64 {
         switch rule {
         case .all: inSync.committed.map { replicator.acknowledged(by: $0) ?? 0 }.max() ?? .max
@@ -274,8 +275,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
-    /// How long back pressure may delay writers. It is capped at the lag limit, so that they stop
-    /// waiting for a replica that has left the in-sync set for its lag.
+    /// The lag beyond which writers stop waiting for a replica that replies do not wait for. It is
+    /// capped at the lag limit, so that a replica that has left the in-sync set for its lag no
+    /// longer holds writers up.
     var delayLimit: Duration { min(FlowControl.delayLimit, inSync.settings.lagLimit) }
 
     // MARK: Replies

@@ -45,8 +45,8 @@ enum KeyRequest: Hashable, Sendable {
     case fetch([[UInt8]])
     /// The source has no key left.
     case drained
-    /// No key is on both shards now, so the target can unpin its keys, which lets clients write
-    /// them. A `store` request implies the same for all earlier keys.
+    /// No key is on both shards now, so the target can unpin its keys, which lets transactions on
+    /// several keys use them. A `store` request implies the same for all earlier keys.
     case release
 }
 

@@ -164,8 +164,8 @@ extension OpenSlotRules {
         isStalled = false
     }
 
-    /// Marks the slot as stalled if arrived keys stay pinned (read-only) for `timeout`, so that the
-    /// target's clients do not wait forever for a source that is gone.
+    /// Marks the slot as stalled if arrived keys stay pinned for `timeout`. Transactions on several
+    /// keys wait for pinned ones, and must not wait forever for a source that is gone.
     mutating func checkPins(timeout: Duration, at now: Instant) {
         guard pinsAll || !pinned.isEmpty else { return }
         let since = pinnedSince ?? now

@@ -68,7 +68,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private var markTime: Int64?
     /// Whether the target knows that the slot is open, and has no keys left by a former primary.
     private var isConfirmed = false
-    /// Whether the target may still block writes to some keys, and so needs a `release` request.
+    /// Whether the target may still have pinned keys, and so needs a `release` request.
     private var mustRelease = true
     private var isDrained = false
     private var isReturned = false

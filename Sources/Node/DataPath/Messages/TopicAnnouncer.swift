@@ -4,8 +4,8 @@
 /// the matching messages.
 ///
 /// Each new topic increments a version. After the topics, this node sends the version in a mark,
-/// and the peer echoes the mark to confirm that it knows those topics. A `SUBSCRIBE` waits for the
-/// echoes of all peers that are not known to be down, so a busy peer misses no subscription.
+/// and the peer echoes the mark to confirm that it knows those topics. A `SUBSCRIBE` waits up to 2
+/// s for the echoes of all peers that may only be slow, so a busy peer misses no subscription.
 ///
 ///     no link → link       the peer needs a topic, and the delay after a failure is over
 ///     link → no link       it fails, the peer reads too little, or it is no member any more

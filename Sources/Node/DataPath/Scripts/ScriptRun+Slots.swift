@@ -131,7 +131,7 @@ extension ScriptRun {
     }
 
     /// Checks a command that names no keys: `KEYS`, `SCAN`, `RANDOMKEY` or `FLUSHALL`. If the
-    /// script has locked only one slot, the command sees only that slot.
+    /// script has locked only one slot, a read sees only that slot, and a write is refused.
     private func admitAllKeys(for id: CommandID, into reply: inout ReplyWriter) -> Bool {
         let isWrite = id.isWrite
         if case .slot = unit.scope {

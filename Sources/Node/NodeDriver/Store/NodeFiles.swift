@@ -2,7 +2,7 @@ package import DurableLog
 
 /// A node's durable files: a directory with one subdirectory for each Raft log. The server
 /// implements it over the file system, the simulator over a disk that crashes. The *generation* of
-/// a log counts the clusters that the node has been in.
+/// a log rises each time the node enters another cluster, or is readmitted to its own.
 ///
 ///     identity          who the node is, and how often it has started (AtomicFile)
 ///     begun             the newest generation whose log has held something (AtomicFile)

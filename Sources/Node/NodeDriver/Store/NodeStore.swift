@@ -25,7 +25,7 @@ package struct NodeStore<Files: NodeFiles> {
     private let files: Files
     private var log: Log
     private var generation: UInt64
-    /// The number of the Raft log from this node's former cluster, if that log must still be
+    /// The number of the Raft log from this node's former identity, if that log must still be
     /// removed.
     private var abandoned: UInt64?
     /// Whether the marker file `begun` already records that the current Raft log has had content.
@@ -85,8 +85,8 @@ package struct NodeStore<Files: NodeFiles> {
         try AtomicFile("identity", on: files.root, version: version).write(stored)
     }
 
-    /// Removes all Raft logs but the current one. A crash during a move to another cluster leaves
-    /// an old log behind. If a log cannot be removed now, the next start tries again.
+    /// Removes all Raft logs but the current one. A crash during a change of identity leaves an old
+    /// log behind. If a log cannot be removed now, the next start tries again.
     private static func removeOldLogs(on files: Files, except generation: UInt64) {
         for name in (try? files.root.list()) ?? [] where name.hasPrefix("log-") {
             // Our logs are numbered consecutively, so a directory such as `log-2024` is not ours.
