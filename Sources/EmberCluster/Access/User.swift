@@ -70,7 +70,7 @@ public struct User: Identifiable, Hashable, Sendable {
     /// Whether anybody can log in as this user.
     package var isOpen: Bool { isEnabled && needsNoPassword }
 
-    /// Removes the admin role from a `default` user that needs no password and has just been given
+    /// Removes the admin role from a `default` user that has changed, needs no password and has
     /// restricted rules. Call it for a change that names no role. ACL rules do not apply to HTTP,
     /// so anybody could otherwise bypass the restriction there.
     package mutating func dropImpliedRole(changedFrom former: User) {

@@ -109,7 +109,7 @@ extension ClusterState {
         }?.conflict
     }
 
-    /// Returns a blocker if the shard takes part in a key-by-key migration. It can then neither
+    /// Returns a blocker if the shard is the target of a key-by-key migration. It can then neither
     /// leave the cluster nor become part of another shard.
     func blockerOfOpenSlots(in shard: ShardID) -> Blocker? {
         openSlots.first { $0.target == shard }.map { open in

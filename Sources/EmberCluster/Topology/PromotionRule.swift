@@ -1,6 +1,6 @@
 /// How much the operator of a node wants it to become the primary of its shard.
 ///
-/// A replica with more data always wins over a preferred one.
+/// Among the replicas that may be promoted, one with more data wins over a preferred one.
 public enum PromotionRule: UInt8, Hashable, Sendable, CaseIterable {
     /// The default.
     case neutral = 0

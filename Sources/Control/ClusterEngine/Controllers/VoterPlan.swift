@@ -190,9 +190,9 @@ private struct VoterChoice {
     // MARK: Choice
 
     /// Adds candidates from the pool until `count` are chosen. The criteria, in order: not failed;
-    /// not under maintenance, if the group shrinks; preferred by the operator; in the least used
-    /// zone; not impaired; in the least used shard; of a role that has no majority yet; already a
-    /// voter or learner; longest in the cluster.
+    /// without a granted maintenance, if the group shrinks; preferred by the operator; in the least
+    /// used zone; not impaired; in the least used shard; of a role that has no majority yet;
+    /// already a voter, or else a learner; longest in the cluster.
     ///
     /// Either role may hold a bare majority of the votes, so that most failovers move no vote.
     private func spread(

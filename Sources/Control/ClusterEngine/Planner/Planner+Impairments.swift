@@ -183,9 +183,9 @@ extension Planner {
         handOver(index, to: successor, for: .primaries, because: reason)
     }
 
-    /// Whether a handover from a primary whose fsync hangs would not stop writes. That node cannot
-    /// store the log entry that makes it a replica, so the shard loses a copy, and may be left
-    /// without a replica to confirm writes.
+    /// Whether the shard would take writes after a handover from a primary whose fsync hangs, or
+    /// takes none now anyway. That node cannot store the log entry that makes it a replica, so the
+    /// shard loses a copy, and may be left without a replica to confirm writes.
     private func canSparePrimary(of group: Layout.Group) -> Bool {
         let followerCount = group.replicas.count {
             $0.inSync != nil && view.state.impairments[$0.id]?.cause != .fsyncOverdue

@@ -6,7 +6,8 @@ package struct OwnCondition: Hashable, Sendable {
     package var isStorageFull = false
     /// Start time of the oldest write that is not durable yet.
     package var writingSince: Instant?
-    /// Whether a write to the log has taken so long that this node should not lead.
+    /// Whether a write of the Raft log or of the keys has taken so long that this node should not
+    /// lead.
     package var isDiskHanging = false
     /// The age of an fsync that is overdue, whether or not clients wait for it.
     package var overdueFsync: Duration?
