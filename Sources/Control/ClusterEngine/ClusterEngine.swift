@@ -269,7 +269,9 @@ package struct ClusterEngine: Sendable {
     /// timeout.
     package mutating func leave(at now: Instant) {
         local.leave()
-        if let heir = raft.bestHeir(at: now) { try? raft.transferLeadership(to: heir, at: now) }
+        if let target = raft.bestTransferTarget(at: now) {
+            try? raft.transferLeadership(to: target, at: now)
+        }
         gossip.leave(at: now)
         clock.markDirty(at: now)
     }

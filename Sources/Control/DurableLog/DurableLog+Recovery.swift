@@ -91,7 +91,7 @@ extension DurableLog {
         let head = SegmentHead(
             sequence: 1, restarts: false, base: .origin, hardState: HardState())
         let end = try prepareSegment(
-            head, after: End(offset: 0, room: 0, checksum: 0, number: 1), on: disk)
+            head, after: End(offset: 0, preallocatedEnd: 0, checksum: 0, number: 1), on: disk)
         try commitSegment(head, on: disk)
         return Self(
             disk: disk, settings: settings,
@@ -117,7 +117,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
 
     private(set) var segments: [Log.Segment] = []
     private(set) var shape = LogShape()
-    private(set) var end = Log.End(offset: 0, room: 0, checksum: 0, number: 0)
+    private(set) var end = Log.End(offset: 0, preallocatedEnd: 0, checksum: 0, number: 0)
     private(set) var entries: [RaftEntry<Command>] = []
     private(set) var repairs: [LogRepair] = []
 
@@ -216,7 +216,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         if position == 0 {
             shape = LogShape(hardState: head.hardState, base: head.base)
             end = Log.End(
-                offset: 0, room: 0, checksum: headRecord.previousChecksum,
+                offset: 0, preallocatedEnd: 0, checksum: headRecord.previousChecksum,
                 number: headRecord.number)
         } else if !shape.last.agrees(with: head.base) || head.hardState != shape.hardState {
             throw .damaged(
@@ -232,7 +232,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         while end.offset < bytes.count {
             guard let record = LogRecord(in: bytes, at: end.offset) else {
                 if isRoom(bytes[end.offset...]) {
-                    end.room = bytes.count
+                    end.preallocatedEnd = bytes.count
                 } else {
                     try cutTail(position, name, bytes)
                 }
@@ -259,7 +259,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
                     """)
         }
         end = Log.End(
-            offset: record.end, room: record.end, checksum: record.checksum,
+            offset: record.end, preallocatedEnd: record.end, checksum: record.checksum,
             number: record.number + 1)
     }
 

@@ -27,7 +27,7 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         /// The byte offset in the active segment.
         var offset: Int
         /// The offset up to which the segment is preallocated with zeros.
-        var room: Int
+        var preallocatedEnd: Int
         var checksum: UInt32
         /// The number of the next record.
         var number: UInt64
@@ -105,7 +105,7 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
     /// - Throws: ``LogError/diskFull(_:)`` leaves the writes accepted, to be flushed when there is
     ///   space. Every other error is final, and the process must end.
     package mutating func flush() throws(LogError) {
-        try final { (log) throws(LogError) in
+        try latchingFailure { (log) throws(LogError) in
             while let write = log.queued.first {
                 if let snapshot = write.snapshot {
                     try log.restart(from: snapshot, with: write)
@@ -125,7 +125,7 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         let point = snapshot.point
         guard point.index >= (snapshotPoint?.index ?? .zero), point.index > .zero else { return }
         precondition(durable.holds(point), "snapshot at \(point.index) of \(point.term)")
-        try final { (log) throws(LogError) in
+        try latchingFailure { (log) throws(LogError) in
             let file = SnapshotFile(point, on: log.disk)
             try file.prepare(snapshot)
             try file.commit()
@@ -138,7 +138,7 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
     package mutating func dropPrefix(upTo index: LogIndex) throws(LogError) {
         let covered = snapshotPoint?.index ?? .zero
         precondition(index <= covered, "dropping up to \(index), snapshot at \(covered)")
-        try final { (log) throws(LogError) in
+        try latchingFailure { (log) throws(LogError) in
             while log.segments.count > 1, log.segments[0].lastIndexMax <= index {
                 try log.remove(LogSegment.name(log.segments[0].sequence))
                 log.segments.removeFirst()
@@ -150,7 +150,7 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
 
     /// Runs `body`, unless an earlier call has failed for good. An error that is not retryable
     /// makes all later calls fail.
-    private mutating func final(
+    private mutating func latchingFailure(
         _ body: (inout Self) throws(LogError) -> Void
     ) throws(LogError) {
         guard !hasFailed else { throw .failedBefore }
@@ -182,8 +182,8 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         end.number += 1
         let start = end.offset
         end.offset += writer.count
-        if end.offset > end.room {
-            end.room = end.offset + settings.roomByteCount
+        if end.offset > end.preallocatedEnd {
+            end.preallocatedEnd = end.offset + settings.roomByteCount
             writer.raw([UInt8](repeating: 0, count: settings.roomByteCount))
         }
         let name = LogSegment.name(segments[segments.count - 1].sequence)
@@ -279,7 +279,7 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         append { $0.value(head) }
         if let write { append { write.encodeForLog(into: &$0) } }
         end.offset = writer.count
-        end.room = writer.count
+        end.preallocatedEnd = writer.count
         let name = LogSegment.name(head.sequence) + temporarySuffix
         try onDisk { () throws(DiskError) in
             try disk.create(name)

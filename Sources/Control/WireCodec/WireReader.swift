@@ -16,7 +16,7 @@ package struct WireReader {
     package private(set) var offset = 0
     /// Whether fields of a later version were skipped, so that encoding the value again would give
     /// fewer bytes.
-    package private(set) var isOtherForm = false
+    package private(set) var hasSkippedFields = false
 
     package init(_ buffer: UnsafeRawBufferPointer) {
         self.buffer = buffer
@@ -64,7 +64,7 @@ package struct WireReader {
 
     /// Passes over the fields of a newer version, up to the end of the present record.
     package mutating func skipRest() {
-        if remaining > 0 { isOtherForm = true }
+        if remaining > 0 { hasSkippedFields = true }
         offset = end
     }
 

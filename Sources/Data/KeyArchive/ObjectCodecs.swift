@@ -198,7 +198,7 @@ extension ShardStream: WireCodable {
         writer.bool(isLive)
         writer.bool(isOpen)
         writer.varint(floor)
-        writer.varint(awaited)
+        writer.varint(slotsChangedIn)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -207,7 +207,7 @@ extension ShardStream: WireCodable {
         isLive = try reader.bool("is live")
         isOpen = try reader.bool("is open")
         floor = try reader.quantity("floor")
-        awaited = try reader.quantity("awaited")
+        slotsChangedIn = try reader.quantity("awaited")
     }
 }
 

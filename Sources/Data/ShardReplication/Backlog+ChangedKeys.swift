@@ -8,7 +8,7 @@ import EmberCluster
 package import Keyspace
 
 /// Identifies the stream in a primary's backlog.
-struct LedStream: Hashable, Sendable {
+struct PrimaryStreamIdentity: Hashable, Sendable {
     let histories: HistoryChain
     /// How often this store has stopped recording its writes in the replication stream. The offset
     /// stands still meanwhile, so only this count shows that a client's position has missed writes.
@@ -37,14 +37,14 @@ private struct ChangePosition {
 
     /// Whether a client can continue reading `stream` from this position. It cannot if a failover
     /// has discarded writes before the position, or if later writes were not recorded.
-    func isPart(of stream: LedStream) -> Bool {
+    func isPart(of stream: PrimaryStreamIdentity) -> Bool {
         guard history != stream.histories.current else { return gapCount == stream.gapCount }
         return stream.histories.commonEnd(with: history).map { cursor.offset <= $0 } ?? false
     }
 }
 
 extension ChangePosition {
-    init(_ cursor: ChangeCursor, of stream: LedStream) {
+    init(_ cursor: ChangeCursor, of stream: PrimaryStreamIdentity) {
         self.init(history: stream.histories.current, gapCount: stream.gapCount, cursor: cursor)
     }
 
@@ -73,15 +73,15 @@ extension BacklogAccess {
     func changedKeys(after text: String, budget: ChangeReader.Budget) -> ChangedKeys? {
         // A write appends to the backlog before it unlocks its keys. So the end that is read here
         // includes every write that any client has seen.
-        let (led, end) = withBacklog { ($0.led, $0.end) }
-        guard let stream = led else { return nil }
+        let (primaryStream, end) = withBacklog { ($0.primaryStream, $0.end) }
+        guard let stream = primaryStream else { return nil }
         var changes = ChangedKeys()
         var cursor = ChangeCursor(offset: end)
         let position = ChangePosition(text, in: stream.histories.current.shard)
         if let position, position.isPart(of: stream) {
             var reader = ChangeReader(at: position.cursor, budget: budget) { offset in
                 // If the store has become a replica meanwhile, these offsets may hold other bytes.
-                self.withBacklog { $0.led == stream ? $0.read(from: offset) : nil }
+                self.withBacklog { $0.primaryStream == stream ? $0.read(from: offset) : nil }
             }
             if (try? reader.read(upTo: end)) != nil {
                 cursor = reader.cursor

@@ -90,7 +90,7 @@ package struct Backlog: Sendable {
     package internal(set) var marks = StreamMarks()
     /// Identifies the stream for `CHANGEDKEYS`. Nil unless the store is a primary's, and all its
     /// effects are kept here.
-    var led: LedStream?
+    var primaryStream: PrimaryStreamIdentity?
     /// How often this store has stopped recording its writes here. `CHANGEDKEYS` uses the count to
     /// detect that a client's position has missed writes.
     var gapCount = 0

@@ -325,7 +325,7 @@ package struct BodyReader {
         guard count <= HistoryChain.formerLimit else {
             throw .malformed("too many previous replication IDs (\(count))")
         }
-        var former: [(History, UInt64)] = []
+        var former: [(history: History, end: UInt64)] = []
         for _ in 0..<count { former.append((try history(), try next())) }
         return HistoryChain(former: former, current: try history())
     }

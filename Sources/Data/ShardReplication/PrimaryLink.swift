@@ -29,7 +29,7 @@ package struct PrimaryLink: Identifiable, Sendable {
     /// The replica's request; nil until its first message has arrived.
     package private(set) var replica: ReplicaRequest?
     /// Whether the replica needed a copy.
-    package private(set) var isFull = false
+    package private(set) var isFullSync = false
     /// The unsent output. While the I/O threads send on this link (``isLent``), this is only a
     /// copy; see `Replicator.withLinks`.
     var output = LinkOutput()
@@ -174,7 +174,7 @@ package struct PrimaryLink: Identifiable, Sendable {
             }
         }
         output.sent = end
-        isFull = true
+        isFullSync = true
         phase = .copying(slot: 0)
         var first = end
         if Mutant.copyOffByOne.isPlanted { first += 1 }
@@ -218,7 +218,7 @@ package struct PrimaryLink: Identifiable, Sendable {
     ) throws(LinkEnd) -> Bool {
         if phase == .following || output.hasInserts {
             return try output.writeNext(
-                into: &bytes, from: store.log, upTo: .max, duringCopy: isFull && !isComplete)
+                into: &bytes, from: store.log, upTo: .max, duringCopy: isFullSync && !isComplete)
         }
         guard case .copying(let slot) = phase, !store.areKeysBusy else { return false }
         copyNext(slot, of: store)

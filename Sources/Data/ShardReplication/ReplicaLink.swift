@@ -19,7 +19,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     /// The last end of the primary's stream that is known.
     package private(set) var primaryOffset: UInt64 = 0
     /// When the store had everything up to the end of the primary's stream; nil: not yet.
-    package private(set) var current: Instant?
+    package private(set) var caughtUpAt: Instant?
     /// An end of the primary's stream that the store has not reached, and when it was heard.
     private var goal: (end: UInt64, heard: Instant)?
     /// How many bytes of writes this replica has discarded because its new primary lacks them.
@@ -169,7 +169,7 @@ package struct ReplicaLink: Identifiable, Sendable {
 
     private mutating func checkGoal<Partitions, Log>(_ store: ReplicatedStore<Partitions, Log>) {
         guard phase == .following, let goal, store.offset >= goal.end else { return }
-        current = goal.heard
+        caughtUpAt = goal.heard
         self.goal = nil
         store.noteCaughtUp()
     }

@@ -152,7 +152,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         let isKept = isFollowed == true || !backlogReaders.isEmpty
         let isAttached = log.withBacklog { backlog in
             backlog.isKept = isKept
-            if !isKept { backlog.led = nil }
+            if !isKept { backlog.primaryStream = nil }
             return isKept || backlog.journal != nil
         }
         keyspace.setSink(isAttached ? log : nil)
@@ -161,7 +161,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         log.withBacklog { [histories, cutBefore] backlog in
             if !isAttached { backlog.gapCount += 1 }
             guard isKept, let histories else { return }
-            backlog.led = LedStream(
+            backlog.primaryStream = PrimaryStreamIdentity(
                 histories: histories, gapCount: backlog.gapCount, cutBefore: cutBefore)
         }
         return isAttached
@@ -182,7 +182,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         defer { isConfirmed = false }
         log.withBacklog { backlog in
             backlog.journal?.hasPeers = true
-            backlog.led = nil
+            backlog.primaryStream = nil
         }
         // Offset 0 means that only the remains of a damaged snapshot are here. Clients must not
         // read them.
@@ -198,7 +198,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         // Refuse writes before detaching the backlog, so that no write goes unrecorded.
         keyspace.take(.loading)
         keyspace.setSink(nil)
-        log.withBacklog { $0.led = nil }
+        log.withBacklog { $0.primaryStream = nil }
         if fallback == nil { fallback = Fallback(self) }
         nextCopy = nil
         isRecovered = false

@@ -67,7 +67,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// The link to the primary; nil on a primary, and between two attempts.
     package internal(set) var primary: ReplicaLink?
     /// When the store last had everything that its primary had; nil: never.
-    package private(set) var current: Instant?
+    package private(set) var caughtUpAt: Instant?
     /// The last end of the primary's stream that is known.
     package private(set) var primaryOffset: UInt64 = 0
     package private(set) var clock = OffsetClock()
@@ -274,7 +274,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 try primary?.receive(bytes, into: store, at: now)
                 if primary?.phase != .asking { hasPrimaryLostKeys = false }
                 if primary?.phase == .following { backoff = LinkBackoff() }
-                current = primary?.current ?? current
+                caughtUpAt = primary?.caughtUpAt ?? caughtUpAt
                 primaryOffset = primary?.primaryOffset ?? primaryOffset
                 // Socket buffers may still hold megabytes from a dead primary. `now` was read
                 // before these effects were executed, so only note the progress here, and extend
@@ -289,7 +289,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 // first.
                 if let sent = store.log.fedOffset(of: id) { replicas[index].output.sent = sent }
                 let wasKnown = replicas[index].replica != nil
-                let wasCopying = replicas[index].isFull && !replicas[index].isComplete
+                let wasCopying = replicas[index].isFullSync && !replicas[index].isComplete
                 try replicas[index].receive(bytes, for: store, at: now)
                 if wasCopying, replicas[index].isComplete {
                     totals.fullTime += replicas[index].since.duration(to: now)
@@ -305,7 +305,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     private func noteSynchronisation(on new: PrimaryLink) {
         guard let replica = new.replica else { return }
-        if new.isFull { totals.fullCount += 1 } else { totals.partialCount += 1 }
+        if new.isFullSync { totals.fullCount += 1 } else { totals.partialCount += 1 }
         // Keep only the replica's most recently accepted link. An older connection may not have
         // been noticed as broken yet, and its request may even arrive last.
         for link in replicas.filter({ $0.replica?.node == replica.node }).dropLast() {
@@ -353,7 +353,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
             let link = replicas.remove(at: index)
             if link.isLent { store.log.withFeeds { $0.remove(id) } }
             farewell.add(.refusal(reason.farewell))
-            if link.isFull, !link.isComplete { totals.failedCount += 1 }
+            if link.isFullSync, !link.isComplete { totals.failedCount += 1 }
             if let node = link.replica?.node { verification?.lose(node, reason) }
             note(EndedLink(node: link.replica?.node, end: reason, time: now))
         } else {

@@ -152,7 +152,8 @@ extension BootstrapManifest {
         }
         var primariesInZone = [Int](repeating: 0, count: nameCount)
         var primariesOnHost = primariesInZone
-        func rank(_ node: Int) -> (Int, Int, Int) {
+        // Lower is better. The zone counts first, because its failure takes more nodes down.
+        func rank(_ node: Int) -> (zonePrimaries: Int, hostPrimaries: Int, index: Int) {
             (primariesInZone[sites[node].zone], primariesOnHost[sites[node].host], node)
         }
         return (0..<shardCount).map { first in

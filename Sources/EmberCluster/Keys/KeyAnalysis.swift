@@ -24,11 +24,11 @@ package struct AnalysisOptions: Hashable, Sendable {
 
     /// The error for the first option that is out of range; nil if all are valid.
     package var refusal: ClusterError? {
-        let checks = [
+        let checks: [(name: String, value: Int, range: ClosedRange<Int>, unit: String)] = [
             ("top_count", topCount, Self.topCounts, ""), ("depth", depth, Self.depths, ""),
             ("delimiter", delimiter.count, Self.delimiterByteCounts, " bytes"),
         ]
-        return checks.first { !$0.2.contains($0.1) }.map { name, _, range, unit in
+        return checks.first { !$0.range.contains($0.value) }.map { name, _, range, unit in
             .invalidArgument(
                 pointer: "/analysis/\(name)",
                 message: "must be from \(range.lowerBound) to \(range.upperBound)\(unit)")

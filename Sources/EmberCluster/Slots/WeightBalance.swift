@@ -37,7 +37,9 @@ extension ClusterState {
         var alone = SlotSet()
         for (slot, owner) in load.slots(above: share * (1 + Double(tolerance) / 100), of: holdings)
         {
-            func rank(_ holding: SlotHolding) -> (Double, Int, Double) {
+            // Higher is better. The owner needs no move, and a light shard has less to give away.
+            func rank(_ holding: SlotHolding) -> (weight: Double, isOwner: Int, negatedLoad: Double)
+            {
                 (weight(holding), holding.shard == owner ? 1 : 0, -sums[holding.shard, default: 0])
             }
             let candidates = staying.filter { $0.shard == owner || rules.admits(slot, $0.shard) }
@@ -222,35 +224,36 @@ private struct WeightSpread {
     /// light slots.
     mutating func displace() {
         for _ in 0..<Self.roundLimit {
-            // A shard's core is the weight that it would still have after giving away all its light
-            // slots.
-            var cores = shards.map { shard in
+            // The load that each shard would still have after giving away all its light slots.
+            var heavyLoads = shards.map { shard in
                 shard.slots.slots.reduce(shard.share + shard.surplus) {
                     load[$1] < shard.share / 10 ? $0 - load[$1] : $0
                 }
             }
             let before = placed.count
-            for giver in shards.indices where cores[giver] > shards[giver].share + slack(of: giver)
-            {
-                displaceSlot(of: giver, &cores)
+            for giver in shards.indices
+            where heavyLoads[giver] > shards[giver].share + slack(of: giver) {
+                displaceSlot(of: giver, &heavyLoads)
             }
             if placed.count == before { return }
             even()
         }
     }
 
-    private mutating func displaceSlot(of giver: Int, _ cores: inout [Double]) {
+    private mutating func displaceSlot(of giver: Int, _ heavyLoads: inout [Double]) {
         var best: (slot: HashSlot, taker: Int, peak: Double)?
         for slot in shards[giver].slots.slots where load[slot] >= shards[giver].share / 10 {
             let takers = shards.indices.filter { fits(slot, into: $0) }
-            guard let taker = takers.min(by: { cores[$0] < cores[$1] }) else { continue }
-            let peak = max(cores[giver] - load[slot], cores[taker] + load[slot])
-            if peak < best?.peak ?? cores[giver] - slack(of: giver) { best = (slot, taker, peak) }
+            guard let taker = takers.min(by: { heavyLoads[$0] < heavyLoads[$1] }) else { continue }
+            let peak = max(heavyLoads[giver] - load[slot], heavyLoads[taker] + load[slot])
+            if peak < best?.peak ?? heavyLoads[giver] - slack(of: giver) {
+                best = (slot, taker, peak)
+            }
         }
         guard let best else { return }
         taker = best.taker
-        cores[giver] -= load[best.slot]
-        cores[taker] += load[best.slot]
+        heavyLoads[giver] -= load[best.slot]
+        heavyLoads[taker] += load[best.slot]
         placed.insert(best.slot)
         give(best.slot, of: giver)
     }

@@ -99,7 +99,7 @@ extension ServingGate {
     /// Decides what becomes of a request, from the routing, lease and disk space as of the last
     /// refresh. It takes no lock.
     ///
-    /// The verdict is ``Verdict/serve`` if ``isClear`` holds, the slot is owned here and not
+    /// The verdict is ``Verdict/serve`` if ``servesAtOnce`` holds, the slot is owned here and not
     /// closed, and a write is below ``writeByteLimit``. The path of `GET` and `SET` tests that by
     /// itself.
     package func admit(_ request: Request) -> Verdict {

@@ -50,7 +50,7 @@ package struct ServingGate {
     /// first. They are not refused.
     package private(set) var isThrottled = false
     /// Whether commands for owned slots run at once: the node may serve, and is not throttled.
-    package private(set) var isClear = false
+    package private(set) var servesAtOnce = false
     /// Number of request and reply bytes in the batch at which the thread refreshes the gate. A
     /// command that may have taken long sets it to 0.
     package var nextRefresh = 0
@@ -121,7 +121,7 @@ package struct ServingGate {
         mayRead = holdsLease && !isHeldBack
         mayServe = mayRead && (!disk.refusesWrites || disk.admitsDeletions)
         isThrottled = mayServe && (serving.effects.isThrottled || disk.delaysWrites)
-        isClear = mayServe && !isThrottled
+        servesAtOnce = mayServe && !isThrottled
         nextRefresh = progress &+ Self.refreshInterval
         return true
     }

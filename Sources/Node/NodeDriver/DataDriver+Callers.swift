@@ -65,10 +65,10 @@ extension DataDriver {
         // The report describes the files on disk. During a full sync, memory and files disagree
         // about which version (generation) of each slot the keys belong to.
         guard replicator.assignment?.isPrimary == false, store.histories != nil,
-            let current = replicator.current
+            let caughtUpAt = replicator.caughtUpAt
         else { return nil }
         return Freshness(
-            ageMilliseconds: UInt64(max(0, current.duration(to: now).wholeMilliseconds)),
+            ageMilliseconds: UInt64(max(0, caughtUpAt.duration(to: now).wholeMilliseconds)),
             generationDigest: Freshness.digest(of: slots, generation: store.keyspace.generation))
     }
 

@@ -48,12 +48,12 @@ extension Replicator {
             case .copying: .synchronizing
             // Operators' scripts assume that a "connected" replica could take over, so it must have
             // caught up once.
-            case .following: primary?.current == nil ? .connecting : .connected
+            case .following: primary?.caughtUpAt == nil ? .connecting : .connected
             }
         let offset = max(primary?.primaryOffset ?? 0, store.offset)
         return .init(
             node: node, link: state, lagBytes: offset - store.offset,
-            lag: current.map { $0.duration(to: now) },
+            lag: caughtUpAt.map { $0.duration(to: now) },
             silence: primary.map { $0.heard.duration(to: now) })
     }
 }

@@ -71,14 +71,14 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         if last?.isPrimary == false { stalls.tick(at: now) } else { stalls = StallWatch() }
         // A removal from the cluster always counts as a change, because a node that founded its
         // former cluster may get an identical role in the one that it founds next.
-        let isOther = assignment != last || asked.removal != nil
-        if isOther || isListed { formerCopyCount = replicator.store.copyCount }
+        let isReassigned = assignment != last || asked.removal != nil
+        if isReassigned || isListed { formerCopyCount = replicator.store.copyCount }
         if assignment.shard != last?.shard || assignment.since != last?.since {
             inSync = InSyncWatch(InSyncSettings(for: settings))
         } else if InSyncSettings(for: settings) != inSync.settings {
             inSync.change(to: InSyncSettings(for: settings))
         }
-        let isOtherPromise = settings.durability != self.settings.durability
+        let isNewDurability = settings.durability != self.settings.durability
         self.settings = settings
         isRetired = asked.isRetired
         restraints = (asked.successors, asked.failoverPauseEnd)
@@ -88,16 +88,16 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         replicator.store.keepBacklog(for: .export, asked.isExporting)
         // A new primary accepts writes at once, so its reply rule is set before the role changes. A
         // former primary keeps its rule until it accepts no more writes.
-        let isPromoted = assignment.isPrimary && isOther
+        let isPromoted = assignment.isPrimary && isReassigned
         if isPromoted { releaseReplies(as: assignment, again: true) }
         if let removal = asked.removal {
             replicator.store.leaveCluster(savingKeys: mayHaveOnlyCopy(after: removal, at: now))
         }
         if assignment.shard != last?.shard { leaveFormerShard(for: asked) }
-        if isOther { replicator.follow(assignment, at: now) }
+        if isReassigned { replicator.follow(assignment, at: now) }
         limitFollowers(to: asked.followers, at: now)
-        if !isPromoted { releaseReplies(as: assignment, again: isOther || isOtherPromise) }
-        return isOther
+        if !isPromoted { releaseReplies(as: assignment, again: isReassigned || isNewDurability) }
+        return isReassigned
     }
 
     /// Whether this removed node may hold the only copy of its keys. It learns nothing about what
@@ -109,8 +109,11 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         // If the keys are from an earlier shard, the node already decided whether to save them when
         // it left that shard.
         guard replicator.store.shardOfData == last.shard else { return false }
-        guard let current = replicator.current, !replicator.hasPrimaryLostKeys else { return true }
-        return current.duration(to: now) > Self.removalDelay || !stalls.isFresh(readAt: current)
+        guard let caughtUpAt = replicator.caughtUpAt, !replicator.hasPrimaryLostKeys else {
+            return true
+        }
+        return caughtUpAt.duration(to: now) > Self.removalDelay
+            || !stalls.isFresh(readAt: caughtUpAt)
     }
 
     /// Disposes of the keys of the node's former shard. A replica would replace them by itself, but

@@ -82,7 +82,7 @@ package struct Turn: Sendable {
         if !tasks.isEmpty { ports.write(tasks) }
     }
 
-    private typealias Answer = (CallID, Result<EngineAnswer, ClusterError>)
+    private typealias Answer = (call: CallID, result: Result<EngineAnswer, ClusterError>)
 
     /// Sends the messages and requests among the actions.
     ///

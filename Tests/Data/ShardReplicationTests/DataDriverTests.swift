@@ -118,7 +118,7 @@ final class DrivenNode: DataPorts {
             InSyncMember(node: $0.driver.replicator.node, boot: $0.driver.replicator.boot)
         }
         #expect(primary.proposals == [.setInSync(ShardWorld.shard, primarySince: 1, members)])
-        #expect(replica.driver.replicator.current == now)
+        #expect(replica.driver.replicator.caughtUpAt == now)
     }
 
     @Test func `a replica whose first link ends before a tick is awaited only briefly`() throws {

@@ -195,7 +195,7 @@ import Testing
         for _ in 0..<(isCopy ? 3_000 : 1) { world.nodes[0].send("SET", "key1", value) }
         for _ in 0..<100 where world.wires.isEmpty { world.pass(.milliseconds(10)) }
         #expect(replica.primary?.phase == .asking)
-        #expect(primary.replicas.map(\.isFull) == [isCopy])
+        #expect(primary.replicas.map(\.isFullSync) == [isCopy])
         replica.quiesce(now: world.now)
         #expect(!replica.isQuiesced)
         for _ in 0..<30 { world.pass(.milliseconds(10)) }

@@ -94,8 +94,8 @@ package struct VoterPlan: Equatable, Sendable {
             waits = [.change]
             return
         }
-        if !planner.mayVote(leader), let heir = planner.heir {
-            step = .handOver(to: heir)
+        if !planner.mayVote(leader), let transferTarget = planner.transferTarget {
+            step = .handOver(to: transferTarget)
             return
         }
         let voters = planner.nextVoters
@@ -114,6 +114,53 @@ package struct VoterPlan: Equatable, Sendable {
             "a voter of \(voters) was no learner")
         if next != current { step = .configure(next) }
     }
+}
+
+/// How well a candidate fits the members that are already chosen. Lower is better, and the
+/// properties are compared in the order in which they are declared.
+private struct VoterRank: Comparable {
+    enum Membership: Comparable { case voter, learner, outsider }
+
+    /// A failed node adds nothing to a quorum.
+    let isFailed: Bool
+    /// Its maintenance is granted while the group shrinks. A smaller group survives fewer stops.
+    let stopsWhileShrinking: Bool
+    /// The operator's choice overrides the placement rules below.
+    let isPreferred: Bool
+    /// The loss of one zone should leave a quorum.
+    let sameZoneCount: Int
+    /// An impaired voter slows down commits.
+    let isImpaired: Bool
+    /// The loss of one shard's nodes should cost few votes.
+    let sameShardCount: Int
+    /// Either role may hold a bare majority of the votes, so that most failovers move no vote.
+    let hasRoleMajority: Bool
+    /// A voter needs no configuration change, and a learner already receives the log.
+    let membership: Membership
+    /// The node that has been in the cluster longest wins a tie.
+    let id: RaftID
+
+    static func < (left: VoterRank, right: VoterRank) -> Bool {
+        if left.isFailed != right.isFailed { return right.isFailed }
+        if left.stopsWhileShrinking != right.stopsWhileShrinking {
+            return right.stopsWhileShrinking
+        }
+        if left.isPreferred != right.isPreferred { return left.isPreferred }
+        if left.sameZoneCount != right.sameZoneCount {
+            return left.sameZoneCount < right.sameZoneCount
+        }
+        if left.isImpaired != right.isImpaired { return right.isImpaired }
+        if left.sameShardCount != right.sameShardCount {
+            return left.sameShardCount < right.sameShardCount
+        }
+        if left.hasRoleMajority != right.hasRoleMajority { return right.hasRoleMajority }
+        return (left.membership, left.id) < (right.membership, right.id)
+    }
+}
+
+/// Why a voter loses its vote. Earlier cases go first, because they are of less use to a quorum.
+private enum RemovalReason: Comparable {
+    case removed, leaving, failed, unwanted, surplus
 }
 
 private struct VoterChoice {
@@ -167,7 +214,7 @@ private struct VoterChoice {
     }
 
     /// The best voter to take over leadership: alive for the longest time, and caught up.
-    var heir: RaftID? {
+    var transferTarget: RaftID? {
         eligible.filter { isVoter($0) && $0.isCaughtUp && $0.aliveFor != nil }
             .filter { $0.id != leader }
             .max { ($0.aliveFor ?? .zero, $1.id) < ($1.aliveFor ?? .zero, $0.id) }?.id
@@ -189,40 +236,34 @@ private struct VoterChoice {
 
     // MARK: Choice
 
-    /// Adds candidates from the pool until `count` are chosen. The criteria, in order: not failed;
-    /// without a granted maintenance, if the group shrinks; preferred by the operator; in the least
-    /// used zone; not impaired; in the least used shard; of a role that has no majority yet;
-    /// already a voter, or else a learner; longest in the cluster.
-    ///
-    /// Either role may hold a bare majority of the votes, so that most failovers move no vote.
+    /// Adds candidates from the pool, best ``VoterRank`` first, until `count` are chosen.
     private func spread(
         _ pool: [Candidate], to count: Int, beside chosen: [Candidate]
     ) -> [Candidate] {
-        let isShrinking = current.voters.count > target
         var chosen = chosen
         var rest = pool.filter { candidate in !chosen.contains { $0.id == candidate.id } }
         while chosen.count < count {
-            let ranks = rest.map { candidate in
-                [
-                    isFailed(candidate) ? 1 : 0,
-                    isShrinking && candidate.maintenance == .granted ? 1 : 0,
-                    candidate.preference == .prefer ? 0 : 1,
-                    chosen.count { $0.zone == candidate.zone },
-                    candidate.isImpaired ? 1 : 0,
-                    chosen.count { $0.shard == candidate.shard },
-                    chosen.count { $0.isReplica == candidate.isReplica } > target / 2 ? 1 : 0,
-                    isVoter(candidate) ? 0 : current.learners.contains(candidate.id) ? 1 : 2,
-                ]
-            }
-            guard
-                let best = rest.indices.min(by: {
-                    ranks[$0].lexicographicallyPrecedes(ranks[$1])
-                        || ranks[$0] == ranks[$1] && rest[$0].id < rest[$1].id
-                })
-            else { break }
+            let ranks = rest.map { rank(of: $0, beside: chosen) }
+            guard let best = rest.indices.min(by: { ranks[$0] < ranks[$1] }) else { break }
             chosen.append(rest.remove(at: best))
         }
         return chosen
+    }
+
+    private func rank(of candidate: Candidate, beside chosen: [Candidate]) -> VoterRank {
+        let isShrinking = current.voters.count > target
+        let sameRoleCount = chosen.count { $0.isReplica == candidate.isReplica }
+        let isLearner = current.learners.contains(candidate.id)
+        return VoterRank(
+            isFailed: isFailed(candidate),
+            stopsWhileShrinking: isShrinking && candidate.maintenance == .granted,
+            isPreferred: candidate.preference == .prefer,
+            sameZoneCount: chosen.count { $0.zone == candidate.zone },
+            isImpaired: candidate.isImpaired,
+            sameShardCount: chosen.count { $0.shard == candidate.shard },
+            hasRoleMajority: sameRoleCount > target / 2,
+            membership: isVoter(candidate) ? .voter : isLearner ? .learner : .outsider,
+            id: candidate.id)
     }
 
     var nextVoters: [RaftID] {
@@ -248,18 +289,17 @@ private struct VoterChoice {
         let limit = max(1, (current.voters.count - 1) / 2)
         let leaving = current.voters.filter { !wanted.contains($0) }
         return leaving.sorted { left, right in
-            let leftRank = reluctance(left)
-            let rightRank = reluctance(right)
-            return leftRank == rightRank ? left > right : leftRank < rightRank
+            let leftReason = removalReason(of: left)
+            let rightReason = removalReason(of: right)
+            return leftReason == rightReason ? left > right : leftReason < rightReason
         }.suffix(max(0, leaving.count - limit))
     }
 
-    /// The rank of a voter in the order of removal. Lower ranks are removed first.
-    private func reluctance(_ id: RaftID) -> Int {
-        guard let candidate = candidates[id] else { return 0 }
-        if candidate.isLeaving { return 1 }
-        if isFailed(candidate) { return 2 }
-        return candidate.preference == .never ? 3 : 4
+    private func removalReason(of id: RaftID) -> RemovalReason {
+        guard let candidate = candidates[id] else { return .removed }
+        if candidate.isLeaving { return .leaving }
+        if isFailed(candidate) { return .failed }
+        return candidate.preference == .never ? .unwanted : .surplus
     }
 
     func standbys(beside voters: [RaftID]) -> [RaftID] {

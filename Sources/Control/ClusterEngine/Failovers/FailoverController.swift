@@ -115,11 +115,11 @@ struct FailoverController: Sendable {
     private var returned: [ShardID: Return] = [:]
     /// Since when restarted members wait for others that may have more data. The revision is that
     /// of the last primary.
-    private var waiting: [ShardID: (primarySince: Revision, at: Instant)] = [:]
+    private var waitStarts: [ShardID: (primarySince: Revision, at: Instant)] = [:]
     /// Operations that wait until a replica could take over.
-    private var early: [ShardID: (job: JobID, since: Instant)] = [:]
+    private var deferredJobs: [ShardID: (job: JobID, since: Instant)] = [:]
     /// Failed operations. The log may not have their end yet.
-    private var ended: [ShardID: (job: JobID, reason: ClusterError)] = [:]
+    private var failures: [ShardID: (job: JobID, reason: ClusterError)] = [:]
     /// The earliest time of each shard's next attempt.
     private var pauses: [ShardID: Instant] = [:]
     /// The starts of unplanned failovers whose attempts have found no successor so far.
@@ -130,7 +130,7 @@ struct FailoverController: Sendable {
 
     init(restartWait: Duration) { self.restartWait = restartWait }
 
-    var isBusy: Bool { !attempts.isEmpty || !early.isEmpty }
+    var isBusy: Bool { !attempts.isEmpty || !deferredJobs.isEmpty }
 
     /// Whether the shard's lease must not be renewed.
     ///
@@ -186,7 +186,7 @@ struct FailoverController: Sendable {
     mutating func nextSteps(for view: View, at now: Instant) -> [FailoverStep] {
         let id = view.shard.id
         if returned[id]?.primarySince != view.shard.primarySince { returned[id] = nil }
-        if waiting[id]?.primarySince != view.shard.primarySince { waiting[id] = nil }
+        if waitStarts[id]?.primarySince != view.shard.primarySince { waitStarts[id] = nil }
         let mayServe = returned[id] == nil && fence(in: view, at: now) == nil
         if mayServe || starts[id]?.primarySince != view.shard.primarySince { starts[id] = nil }
         if let attempt = attempts[id], attempt.primarySince != view.shard.primarySince {
@@ -212,11 +212,11 @@ struct FailoverController: Sendable {
     mutating func forget(where isGone: (ShardID) -> Bool) {
         attempts.removeAll { isGone($0.id) }
         returned = returned.filter { !isGone($0.key) }
-        waiting = waiting.filter { !isGone($0.key) }
+        waitStarts = waitStarts.filter { !isGone($0.key) }
         pauses = pauses.filter { !isGone($0.key) }
         starts = starts.filter { !isGone($0.key) }
-        ended = ended.filter { !isGone($0.key) }
-        early = early.filter { !isGone($0.key) }
+        failures = failures.filter { !isGone($0.key) }
+        deferredJobs = deferredJobs.filter { !isGone($0.key) }
         rejected = rejected.filter { !isGone($0.key) }
         skips.forget(where: isGone)
     }
@@ -256,7 +256,7 @@ struct FailoverController: Sendable {
 
     private mutating func begin(for view: View, at now: Instant) {
         let id = view.shard.id
-        if let job = view.job, ended[id]?.job != job.id, case .failover(let request) = job.kind,
+        if let job = view.job, failures[id]?.job != job.id, case .failover(let request) = job.kind,
             request.mismatch(with: view.shard) == nil,
             isReady(request, of: job.id, in: view, at: now)
         {
@@ -280,14 +280,14 @@ struct FailoverController: Sendable {
     ) -> Bool {
         let id = view.shard.id
         let isReady = request.successor.map(view.ready.contains) ?? !view.ready.isEmpty
-        let since = early[id].flatMap { $0.job == job ? $0.since : nil } ?? now
+        let since = deferredJobs[id].flatMap { $0.job == job ? $0.since : nil } ?? now
         let archivedAt = view.lastJoining.map { min($0, since).advanced(by: Self.archiveWait) }
         let awaitsArchive = request.mode == .graceful && now < archivedAt ?? now
         guard request.mode != .unsafe, !isReady || awaitsArchive else {
-            early[id] = nil
+            deferredJobs[id] = nil
             return true
         }
-        early[id] = (job, since)
+        deferredJobs[id] = (job, since)
         if since.advanced(by: Self.readyWait) <= now {
             let names = (request.successor.map { [$0] } ?? view.shard.replicas).map(\.short)
             let reason =
@@ -295,7 +295,7 @@ struct FailoverController: Sendable {
                 cannot fail over, because no replica is both in sync and responding (checked: \
                 \(names.joined(separator: ", ")))
                 """
-            ended[id] = (job, .notReady(reason))
+            failures[id] = (job, .notReady(reason))
         }
         return false
     }
@@ -411,7 +411,7 @@ struct FailoverController: Sendable {
             // The primary may answer, but nobody waits for it.
             return ask(missing + (mayGoOn ? [shard.primary] : []), &attempt, at: now)
         }
-        let waitingSince = returned[shard.id]?.at ?? waiting[shard.id]?.at
+        let waitingSince = returned[shard.id]?.at ?? waitStarts[shard.id]?.at
         let wait = max(restartWait, view.restartWait)
         let isLate = waitingSince.map { $0.advanced(by: wait) <= now } ?? false
         let plan = FailoverPlan(
@@ -431,8 +431,8 @@ struct FailoverController: Sendable {
                         for: shard.id, in: $0, silence: silence, closing: view.closing,
                         now: now, wallClock: view.wallClock)
                 }))
-        if !plan.awaited.isEmpty, waiting[shard.id] == nil {
-            waiting[shard.id] = (shard.primarySince, now)
+        if !plan.awaited.isEmpty, waitStarts[shard.id] == nil {
+            waitStarts[shard.id] = (shard.primarySince, now)
         }
         guard let successor = plan.successor, attempt.reaches(successor) else {
             rejected[shard.id] = plan.candidates
@@ -466,13 +466,13 @@ struct FailoverController: Sendable {
     ) -> [FailoverStep] {
         let steps = end(attempt, at: now)
         guard let job = attempt.job else { return steps }
-        ended[attempt.id] = (job, reason)
+        failures[attempt.id] = (job, reason)
         return steps + [.end(job, .failed(reason))]
     }
 
     /// Repeats the step that ends a failed job, because the first proposal may have been lost.
     private func endAgain(_ view: View) -> [FailoverStep] {
-        guard let last = ended[view.shard.id], last.job == view.job?.id else { return [] }
+        guard let last = failures[view.shard.id], last.job == view.job?.id else { return [] }
         return [.end(last.job, .failed(last.reason))]
     }
 

@@ -223,8 +223,9 @@ private struct Judged {
     var isWhole: Bool { verdict == .fit || verdict == .forbidden }
     var isAvailable: Bool { answer != nil && verdict != .notNamed && verdict != .forbidden }
 
-    /// The sort key for successors. Data from a later primary beats more data from an earlier one.
-    private var rank: (Int, Revision, UInt64, Revision) {
+    /// The sort key for successors; higher is better. Complete or damaged data beats none. Data
+    /// from a later primary beats more data from an earlier one, which may have been discarded.
+    private var rank: (hasData: Int, reachedHistory: Revision, offset: UInt64, history: Revision) {
         let hasData = answer.map { $0.report.isComplete || $0.report.isDamaged } ?? false
         return (hasData ? 1 : 0, reachedHistory, offset, history)
     }

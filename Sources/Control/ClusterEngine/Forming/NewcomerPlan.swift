@@ -169,7 +169,11 @@ struct NewcomerPlan {
         return .replicate(best.node.id, best.shard.id, expecting: best.shard.epoch)
     }
 
-    private func rank(of shard: Shard, for node: ClusterNode) -> (Int, Int, Int, Int) {
+    /// The sort key of a shard for a new replica; lower is better. Shards with slots have data to
+    /// protect. A member that shares less with the others is less likely to fail with them.
+    private func rank(
+        of shard: Shard, for node: ClusterNode
+    ) -> (lacksSlots: Int, domainOverlap: Int, zoneAndHostOverlap: Int, memberCount: Int) {
         var table = SiteTable()
         let members = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0] }
             .map { table.site(of: $0) }

@@ -101,7 +101,8 @@ private struct Assessment {
     private let absent: Set<NodeID>
     /// The absent nodes, the nodes of the maintenances ahead, and the nodes of this plan.
     private let gone: Set<NodeID>
-    private let due: Set<NodeID>
+    /// The nodes of all open maintenances, granted or not.
+    private let underMaintenance: Set<NodeID>
     /// For each node, the log index at which it was last granted a maintenance window.
     private var lastGrants: [NodeID: Revision] = [:]
 
@@ -119,7 +120,7 @@ private struct Assessment {
         let position = open.firstIndex { $0.id == id } ?? open.count
         ahead =
             open[..<position] + open[position...].filter { $0.state == .granted && $0.id != id }
-        due = Set(open.flatMap(\.nodes))
+        underMaintenance = Set(open.flatMap(\.nodes))
         let shards = Set(plan.nodes.compactMap { view.state.nodes[$0]?.shard })
         // Consider only the shards of the nodes to stop, because only their primaries were asked
         // which replicas are connected.
@@ -189,7 +190,7 @@ private struct Assessment {
     }
 
     private func isFreeSpare(_ node: ClusterNode) -> Bool {
-        !due.contains(node.id) && !node.isLeaving && node.promotion != .mustNot
+        !underMaintenance.contains(node.id) && !node.isLeaving && node.promotion != .mustNot
             && view.health(of: node.id) == .alive && state.isSpare(node.id)
             && state.ownImpairment(of: node.id) == nil
     }
@@ -286,7 +287,7 @@ private struct Assessment {
     private func best(of candidates: [NodeID]) -> NodeID? {
         func order(_ node: NodeID) -> (rank: SuccessorRank, grantAge: Revision, id: NodeID) {
             var rank = SuccessorRank(of: node, in: state)
-            if due.contains(node) { rank.isLeaving = true }
+            if underMaintenance.contains(node) { rank.isLeaving = true }
             return (rank, .max - (lastGrants[node] ?? 0), node)
         }
         return candidates.min { order($0) < order($1) }

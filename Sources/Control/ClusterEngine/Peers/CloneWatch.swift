@@ -97,9 +97,9 @@ struct CloneWatch: Sendable {
     func isOver(needed: Int, leaseLength: Duration, at now: Instant) -> Bool {
         guard let search else { return true }
         if search.clear.count >= max(1, needed) { return true }
-        let deaf = search.answered.count - search.hearing.count
+        let notHearingCount = search.answered.count - search.hearing.count
         let isUnheard =
-            search.hearing.isEmpty || deaf >= max(1, needed)
+            search.hearing.isEmpty || notHearingCount >= max(1, needed)
             || search.heardAt.advanced(by: leaseLength) <= now
         let isAnswered = search.answered.count >= needed
         let timeout = isAnswered ? leaseLength : Self.timeout

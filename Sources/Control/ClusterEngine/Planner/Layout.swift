@@ -75,7 +75,7 @@ struct Layout {
         /// Whether a step that is already planned changes this shard.
         var isTouched = false
         /// The number of full syncs that its primary is sending, or is about to send.
-        var copyCount = 0
+        var fullSyncCount = 0
 
         var primary: Member { members[0] }
         var replicas: ArraySlice<Member> { members.dropFirst() }
@@ -151,7 +151,7 @@ struct Layout {
             if Double(wallTime) - Double(job.createdAt) > Self.copyTimeLimit {
                 overdueCopies.append(change.node)
             } else if groups[index].isServing, groups[index].primary.status == .up {
-                groups[index].copyCount += 1
+                groups[index].fullSyncCount += 1
             }
         } else if case .failover(let request) = job.kind, let index = index(of: request.shard) {
             handOver(index, to: request.successor)
@@ -162,7 +162,7 @@ struct Layout {
 
     var serving: [Int] { groups.indices.filter { groups[$0].isServing } }
     var idle: [Int] { groups.indices.filter { !groups[$0].isServing } }
-    var copyCount: Int { groups.reduce(0) { $0 + $1.copyCount } }
+    var fullSyncCount: Int { groups.reduce(0) { $0 + $1.fullSyncCount } }
     var awayCount: Int { groups.reduce(0) { $0 + $1.members.count { $0.status == .away } } }
 
     func index(of shard: ShardID) -> Int? { groups.firstIndex { $0.id == shard } }

@@ -144,7 +144,7 @@ extension Planner {
     /// next, which then needs its replica. No spare may be temporarily down, because its return
     /// would make the swap needless.
     private var isQuiet: Bool {
-        layout.copyCount == 0 && !layout.isMoving && !view.state.hasOpenMaintenance
+        layout.fullSyncCount == 0 && !layout.isMoving && !view.state.hasOpenMaintenance
             && !layout.spares.contains { $0.status == .away }
             && layout.groups.filter(\.isServing).allSatisfy { group in
                 !group.isTouched

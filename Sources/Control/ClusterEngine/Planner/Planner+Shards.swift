@@ -43,7 +43,9 @@ extension Planner {
     /// that no key ends up with fewer copies. Then come shards with leaving members, and shards
     /// with few slots.
     private mutating func empty(_ count: Int, because reason: String) {
-        func rank(_ group: Layout.Group) -> (Int, Int, Int, ShardID) {
+        func rank(
+            _ group: Layout.Group
+        ) -> (presentCount: Int, stayingCount: Int, slotCount: Int, id: ShardID) {
             let presentCount = min(copyCount, group.members.count { $0.status != .lost })
             return (presentCount, group.stayingCount, group.slotCount, group.id)
         }

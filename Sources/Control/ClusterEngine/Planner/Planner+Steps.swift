@@ -59,7 +59,8 @@ extension Planner {
     mutating func add(spare position: Int, to index: Int, for goal: Goal, because reason: String) {
         var member = layout.spares.remove(at: position)
         var group = layout.groups[index]
-        let hasBudget = group.copyCount < Self.copiesPerPrimary && layout.copyCount < copyLimit
+        let hasBudget =
+            group.fullSyncCount < Self.copiesPerPrimary && layout.fullSyncCount < copyLimit
         let isReady =
             !member.isTouched && member.aliveFor != nil && !group.isChanging
             && group.primary.aliveFor != nil && hasReading(member) && hasReading(group.primary)
@@ -68,7 +69,7 @@ extension Planner {
         member.isTouched = true
         group.members.append(member)
         group.isTouched = true
-        if isReady, group.isServing { group.copyCount += 1 }
+        if isReady, group.isServing { group.fullSyncCount += 1 }
         layout.groups[index] = group
         take(MemberChange(.add, member.id, shard: group.id), goal, isReady: isReady, reason)
     }

@@ -71,7 +71,7 @@ extension ClusterEngine {
         report.boot = local.boot
         report.hearsLeader = raft.isLeader || !hasMissedLeader(for: Self.leaderSilence, at: now)
         report.hearsSuccessor = local.survivor.hasHeardSuccessor(in: Self.leaderSilence, at: now)
-        report.promise = local.survivor.bond(in: state.timeline)
+        report.promise = local.survivor.pendingRecovery(in: state.timeline)
         report.isPromiseDurable = local.survivor.isPromiseDurable
         return report
     }
@@ -186,7 +186,8 @@ extension ClusterEngine {
     /// declared lost but was only cut off may still serve, so it must learn of the recovery as soon
     /// as it can be reached. Gossip tries dead members too rarely for that.
     mutating func callAbsentMembers(at now: Instant) {
-        guard raft.isLeader, state.timeline != .original, local.survivor.takeCall(at: now) else {
+        guard raft.isLeader, state.timeline != .original, local.survivor.beginContactRound(at: now)
+        else {
             return
         }
         let followers = local.survivor.followers

@@ -25,10 +25,10 @@ struct Survivor: Sendable {
     /// The members that are known to have followed the last quorum recovery. Only tracked after a
     /// recovery.
     private(set) var followers: Set<NodeID> = []
-    private var lastCall = Instant.zero
+    private var lastContactRound = Instant.zero
 
-    /// How often the leader calls the members that may not know of the recovery.
-    private static let callInterval = Duration.milliseconds(500)
+    /// How often the leader contacts the members that may not know of the recovery.
+    private static let contactInterval = Duration.milliseconds(500)
 
     init(promise: Timeline?) {
         self.promise = promise
@@ -43,13 +43,13 @@ struct Survivor: Sendable {
 
     /// The latest recovery that this node has promised or heard of, and has not completed; nil if
     /// there is none. The node accepts only new attempts that build on it.
-    func bond(in timeline: Timeline) -> Timeline? {
+    func pendingRecovery(in timeline: Timeline) -> Timeline? {
         guard let attempt = attempt(in: timeline) else { return successor }
         return successor?.descends(from: attempt) == true ? successor : attempt
     }
 
     /// Whether the node must neither take part in Raft nor serve.
-    func isFenced(in timeline: Timeline) -> Bool { bond(in: timeline) != nil }
+    func isFenced(in timeline: Timeline) -> Bool { pendingRecovery(in: timeline) != nil }
 
     var isPromiseDurable: Bool { promise == durablePromise }
 
@@ -59,7 +59,7 @@ struct Survivor: Sendable {
     ///
     /// - Returns: Whether the promise is new, and must be written.
     mutating func promise(_ next: Timeline, in timeline: Timeline) -> Bool {
-        guard next.isChild(of: timeline), bond(in: timeline).map(next.descends) ?? true
+        guard next.isChild(of: timeline), pendingRecovery(in: timeline).map(next.descends) ?? true
         else { return false }
         promise = next
         return true
@@ -70,7 +70,7 @@ struct Survivor: Sendable {
     /// Whether this node may make itself the only voter in the recovery attempt `next`. Its promise
     /// for that attempt must be on disk, and it must know of no later one.
     func mayForce(_ next: Timeline, in timeline: Timeline) -> Bool {
-        isPromiseDurable && promise == next && bond(in: timeline) == next
+        isPromiseDurable && promise == next && pendingRecovery(in: timeline) == next
     }
 
     /// Records that a peer has been through a quorum recovery that this node has missed.
@@ -96,9 +96,10 @@ struct Survivor: Sendable {
 
     mutating func heard(_ member: NodeID) { followers.insert(member) }
 
-    mutating func takeCall(at now: Instant) -> Bool {
-        guard lastCall.advanced(by: Self.callInterval) <= now else { return false }
-        lastCall = now
+    /// Returns whether it is time to contact these members again, and if so restarts the interval.
+    mutating func beginContactRound(at now: Instant) -> Bool {
+        guard lastContactRound.advanced(by: Self.contactInterval) <= now else { return false }
+        lastContactRound = now
         return true
     }
 }

@@ -90,7 +90,7 @@ extension RaftCore {
     /// the others know of the change, and then asks the most up-to-date voter to campaign.
     private mutating func leave(at now: Instant) {
         pump()
-        if let heir = bestHeir(at: now) { send(.timeoutNow, to: heir) }
+        if let target = bestTransferTarget(at: now) { send(.timeoutNow, to: target) }
         follow(nil, in: term, at: now)
     }
 }

@@ -57,13 +57,16 @@ extension RaftCore {
     /// far as the leader knows. Silent members, and members that did not take over when asked, come
     /// last. A member with a hanging disk also comes last: it acknowledges no entries, and as a
     /// candidate it sends no messages.
-    public func bestHeir(at now: Instant) -> RaftID? {
+    public func bestTransferTarget(at now: Instant) -> RaftID? {
         guard let leadership else { return nil }
-        func rank(_ peer: PeerProgress) -> Int {
-            (isHeard(peer, at: now) ? 2 : 0) + (leadership.decliners.contains(peer.id) ? 0 : 1)
+        // Higher is better. A silent member is probably down, while one that declined may only
+        // have been slow. The lower ID wins a tie.
+        func rank(_ peer: PeerProgress) -> (isHeard: Int, isWilling: Int, match: LogIndex) {
+            let hasDeclined = leadership.decliners.contains(peer.id)
+            return (isHeard(peer, at: now) ? 1 : 0, hasDeclined ? 0 : 1, peer.match)
         }
         return leadership.peers.filter { configuration.isVoter($0.id) && $0.id != id }
-            .max { (rank($0), $0.match, $1.id) < (rank($1), $1.match, $0.id) }?.id
+            .max { rank($0) == rank($1) ? $1.id < $0.id : rank($0) < rank($1) }?.id
     }
 
     /// Notes that the process has stalled if the election deadline is long past. A running follower
@@ -90,10 +93,11 @@ extension RaftCore {
         guard !isFitToLead, isStorageFull || commitIndex > durable, let leadership,
             leadership.transfer == nil,
             leadership.handsOverAfter <= now,
-            let heir = bestHeir(at: now), let position = leadership.position(of: heir),
+            let target = bestTransferTarget(at: now),
+            let position = leadership.position(of: target),
             isHeard(leadership.peers[position], at: now)
         else { return }
-        try? transferLeadership(to: heir, at: now)
+        try? transferLeadership(to: target, at: now)
     }
 
     /// Starts an election at the leader's request, unless this node has woken from a stall within

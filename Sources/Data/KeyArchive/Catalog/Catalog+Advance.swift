@@ -197,7 +197,7 @@ extension Catalog {
         let formerOwners = lastOwners(of: tenure.slots).filter { streams[$0]?.isLive == true }
         for shard in tenure.shards + formerOwners {
             if streams[shard] == nil { streams[shard] = ShardStream(shard) }
-            streams.update(shard) { $0.awaited = tenure.revision }
+            streams.update(shard) { $0.slotsChangedIn = tenure.revision }
         }
         let awaitsKeys = state.wasRecovering(tenure.slots, at: index)
         // Interrupt the restorable window while a lost shard is recovered. Nothing else would if
@@ -233,7 +233,7 @@ extension Catalog {
             if state.shards[stream.id] == nil {
                 // A removed shard's unarchived writes leave a gap in the restorable window.
                 if !stream.isCaughtUp { isSpanOpen = false }
-                stream.awaited = 0
+                stream.slotsChangedIn = 0
             }
             stream.isOpen = stream.isOpen && stream.isLive
             let isUnused = stream.runs.isEmpty && state.shards[stream.id] == nil
@@ -275,7 +275,7 @@ extension Catalog {
         case .continuation: break
         case .gap:
             if Mutant.gapIgnored.isPlanted { break }
-            let isSpare = stream.awaited == 0 && !state.hasRunningMigration
+            let isSpare = stream.slotsChangedIn == 0 && !state.hasRunningMigration
             if !isSpare { noteGap() }
         case .empty:
             let isNeeded = neededStreams(in: state).map(\.id).contains(stream.id)
@@ -399,7 +399,7 @@ extension Catalog {
             let isLostAhead =
                 !answering.contains(stream.id) && TimeMark.isSetback(from: known, to: reached)
             guard reached - known > limit || isLostAhead else { continue }
-            streams.update(stream.id) { $0.awaited = 0 }
+            streams.update(stream.id) { $0.slotsChangedIn = 0 }
             isSpanOpen = false
         }
     }

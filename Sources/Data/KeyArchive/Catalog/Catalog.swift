@@ -202,7 +202,8 @@ package struct Catalog: Hashable, Sendable {
     /// window; nil unless all of them were set back far.
     func setback(after span: RestorableSpan) -> Int64? {
         let times = streams.filter { stream in
-            stream.isLive && stream.awaited > 0 && stream.runs.contains { $0.epoch <= span.epoch }
+            stream.isLive && stream.slotsChangedIn > 0
+                && stream.runs.contains { $0.epoch <= span.epoch }
         }.map { setback(of: $0, after: span) }
         return times.contains(nil) ? nil : times.compactMap(\.self).max()
     }

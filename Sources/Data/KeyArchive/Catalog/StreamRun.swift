@@ -129,7 +129,7 @@ package struct ShardStream: Identifiable, Hashable, Sendable {
     /// causing a gap. The writes up to there are needed by a backup, or by the start of the stream.
     var floor: UInt64 = 0
     /// The revision at which the shard last got or gave slots.
-    var awaited: Revision = 0
+    var slotsChangedIn: Revision = 0
 
     init(_ id: ShardID) { self.id = id }
 
@@ -141,7 +141,7 @@ package struct ShardStream: Identifiable, Hashable, Sendable {
     var runsSinceGap: ArraySlice<ListedRun> { runs[(runs.lastIndex { $0.origin == .gap } ?? 0)...] }
 
     /// Whether the archived stream reaches the point at which the shard knew its present slots.
-    package var isCaughtUp: Bool { head?.last.revision ?? 0 >= awaited }
+    package var isCaughtUp: Bool { head?.last.revision ?? 0 >= slotsChangedIn }
 
     /// Returns the index of the run that contains this stream position; nil if none does.
     func index(of cut: StreamCut) -> Int? {

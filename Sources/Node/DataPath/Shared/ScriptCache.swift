@@ -24,6 +24,10 @@ package final class ScriptCache: Sendable {
         let number: Int
 
         var byteCount: Int { script.source.count + ScriptCache.entryByteCount }
+
+        /// Lower ranks are evicted first. A client that uses `EVAL` sends the source each time, so
+        /// it does not miss its script.
+        var evictionRank: (isLoaded: Int, number: Int) { (isLoaded ? 1 : 0, number) }
     }
 
     private struct State {
@@ -76,11 +80,7 @@ package final class ScriptCache: Sendable {
 
     /// Frees a quarter of the limit at once, because each eviction makes all threads compile again.
     private func evict(from state: inout State, for new: Entry) {
-        let order = state.entries.sorted {
-            ($0.value.isLoaded ? 1 : 0, $0.value.number) < (
-                $1.value.isLoaded ? 1 : 0, $1.value.number
-            )
-        }
+        let order = state.entries.sorted { $0.value.evictionRank < $1.value.evictionRank }
         for (digest, entry) in order where state.byteCount + new.byteCount > byteLimit / 4 * 3 {
             state.entries[digest] = nil
             state.byteCount -= entry.byteCount

@@ -96,8 +96,8 @@ struct SlotWalk {
     private func isAdmitted(by gate: ServingGate) -> Bool {
         switch request.action {
         case .count, .analyze: gate.mayRead
-        case .delete: gate.isClear
-        case .expire: gate.isClear && !gate.disk.refusesWrites
+        case .delete: gate.servesAtOnce
+        case .expire: gate.servesAtOnce && !gate.disk.refusesWrites
         }
     }
 

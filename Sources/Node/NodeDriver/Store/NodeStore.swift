@@ -165,7 +165,7 @@ package struct NodeStore<Files: NodeFiles> {
     package mutating func perform(_ tasks: [StoreTask]) throws(LogError) {
         backlog += tasks
         while let task = backlog.first {
-            try hand(task)
+            try execute(task)
             backlog.removeFirst()
         }
         try log.flush()
@@ -183,7 +183,7 @@ package struct NodeStore<Files: NodeFiles> {
 
     /// Performs one task. Each of its steps is safe to repeat, because the whole task is retried if
     /// a later step finds the disk full.
-    private mutating func hand(_ task: StoreTask) throws(LogError) {
+    private mutating func execute(_ task: StoreTask) throws(LogError) {
         switch task {
         case .write(let write): log.append(write)
         case .snapshot(let snapshot, let dropThrough):

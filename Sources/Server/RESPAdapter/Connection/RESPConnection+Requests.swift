@@ -230,7 +230,7 @@ extension RESPConnection {
         }
         thread.timedSlot = slot
         // The usual case of `gate.admit`. A short `RESTORE` can have a large value.
-        guard thread.gate.isClear, thread.gate.routing.isServedHere(slot),
+        guard thread.gate.servesAtOnce, thread.gate.routing.isServedHere(slot),
             !id.isKeyspaceWrite || frame.byteCount < thread.gate.writeByteLimit && !id.mayTakeLong
         else { return admitAndExecute(id, frame, at: .slot(slot), into: &reply) }
         executeInKeyspace(

@@ -108,7 +108,7 @@ final class KeyFileChecker: Checker {
         else { return }
         let store = process.replicator.store
         guard assignment.isPrimary else {
-            let isJudged = process.replicator.current != nil || store.histories == nil
+            let isJudged = process.replicator.caughtUpAt != nil || store.histories == nil
             if isJudged { removedWithKeys.remove(node.index) }
             return
         }
