@@ -138,8 +138,9 @@ package struct Backlog: Sendable {
         return endWait()
     }
 
-    /// Appends a timestamp mark to the stream, with `time` or just after the previous mark's time.
-    /// No reader is woken, because the caller is the reader itself, or appends a write next.
+    /// Appends a timestamp mark to the stream. If `time` is not later than the previous mark, it is
+    /// raised so that the marks ascend, unless the clock was set back. No reader is woken, because
+    /// the caller is the reader itself, or appends a write next.
     mutating func mark(_ kind: TimeMark.Kind, at time: Int64, revision: Revision) -> TimeMark {
         let mark = TimeMark(kind, at: marks.time(notBefore: time), revision: revision)
         mark.unit.withUnsafeBytes { appendUnits($0) }

@@ -51,8 +51,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Whether recovery found no history on the disk, and no operator has accepted that. For a
     /// restarted primary, this means that its files are missing.
     package internal(set) var hasFoundNothing = false
-    /// Damaged files may have lost writes of the primaries elected before this revision; 0 without
-    /// damage. A replica that still has such writes keeps its keys.
+    /// Records damage to this node's files: writes of primaries elected before this revision may be
+    /// missing here. It is 0 if there was no damage. As a primary, this node refuses to sync a
+    /// replica that still has such writes, because the sync would erase them.
     package internal(set) var cutBefore: Revision = 0
     /// Describes this process in the journal, so that the next process can find out whether records
     /// are missing. Nil if that is not needed.

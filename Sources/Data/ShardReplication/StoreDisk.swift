@@ -64,9 +64,12 @@ package struct JournalWriter: Hashable, Sendable {
         self.flushesFirst = flushesFirst
     }
 
-    /// Returns ``boot`` if a later process at `place` can trust the files to have every
-    /// acknowledged effect, and otherwise ``Boot/none``. After a reboot only flushed effects are
-    /// left, and a copy of the directory may be old.
+    /// Says whether a later process can trust these files to have every acknowledged write. It can
+    /// if writes were flushed before they were acknowledged, or if it runs in the same directory
+    /// and the machine has not rebooted, so that the page cache has survived.
+    ///
+    /// - Returns: The ID of the process that wrote the files, or ``Boot/none`` if writes may be
+    ///   missing.
     package func boot(keptAt place: BootPlace) -> Boot {
         flushesFirst || place == self.place && place != .unknown ? boot : .none
     }

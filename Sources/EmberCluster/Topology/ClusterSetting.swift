@@ -164,7 +164,8 @@ public struct SettingsChange: Hashable, Sendable {
         set { values[setting.tag] = newValue }
     }
 
-    /// The settings that it names with their values, in the order of the table.
+    /// Each setting that this change sets, and its new value, in the order of
+    /// ``ClusterSetting/all``.
     package var assignments: [(setting: ClusterSetting, value: Int64)] {
         ClusterSetting.all.compactMap { setting in self[setting].map { (setting, $0) } }
     }

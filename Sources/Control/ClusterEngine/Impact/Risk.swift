@@ -226,8 +226,9 @@ private struct ShardChange {
 
     var risks: [ShardRisk] { abandonedKeys + serviceRisks }
 
-    /// The risks of separating slots from a replica that has keys which its primary has lost.
-    /// Promoting that replica restores the keys only while it is in the shard that has their slots.
+    /// A replica can have keys that its primary has lost. Promoting the replica brings those keys
+    /// back, but only while the replica is in the shard that owns their slots. So a change that
+    /// separates the replica from the slots is a risk.
     private var abandonedKeys: [ShardRisk] {
         guard !before.state.impairments.isEmpty else { return [] }
         let holders = sources.flatMap(\.members).filter { before.state.holdsLostKeys($0) }

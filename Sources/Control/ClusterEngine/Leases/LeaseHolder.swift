@@ -102,7 +102,8 @@ struct LeaseHolder: Sendable {
     /// The leader has granted a request.
     ///
     /// - Parameters:
-    ///   - key: The lease that this process can hold now. A grant for another key is ignored.
+    ///   - key: The lease that this process needs now. If the request was for another lease, the
+    ///     grant is ignored.
     ///   - length: How long the lease lasts after its request.
     /// - Returns: Whether the request is known.
     mutating func granted(

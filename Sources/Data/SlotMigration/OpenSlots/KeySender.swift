@@ -484,7 +484,8 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         propose(.blockJob(assignment.entry.job, isStalled ? [found] : []))
     }
 
-    /// Stops the process if the sender contradicts itself, or the rules that clients see.
+    /// Traps if the sender's state is inconsistent, or disagrees with how the store treats the
+    /// slot.
     func checkInvariants() {
         precondition(!isConfirmed || !mustListKeys, "slot \(slot) is confirmed without its keys")
         precondition(!isReturned || assignment.entry.isReturning, "slot \(slot) has returned")

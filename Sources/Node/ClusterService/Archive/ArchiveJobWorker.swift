@@ -222,8 +222,9 @@ struct ArchiveJobWorker {
 
     // MARK: Restores
 
-    /// This node's memory usage and limits. It waits for a long command to end, because a restore
-    /// without these limits could fill the node.
+    /// This node's memory usage and limits. If a client's command keeps the data thread busy, this
+    /// waits instead of giving up, because a restore that does not know the limits could fill the
+    /// node.
     private func ownMemory() async -> NodeMemory? {
         guard let usage = try? service.published.responder.usage else { return nil }
         return await service.keys.read(usage).memory
