@@ -484,8 +484,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         propose(.blockJob(assignment.entry.job, isStalled ? [found] : []))
     }
 
-    /// Traps if the sender's state is inconsistent, or disagrees with how the store treats the
-    /// slot.
+    /// Traps if the sender's state is inconsistent, or disagrees with that of the store's slot.
     func checkInvariants() {
         precondition(!isConfirmed || !mustListKeys, "slot \(slot) is confirmed without its keys")
         precondition(!isReturned || assignment.entry.isReturning, "slot \(slot) has returned")

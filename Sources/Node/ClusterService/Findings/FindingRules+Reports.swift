@@ -27,15 +27,19 @@ extension FindingRules {
         }.filter { $0.code == code }
     }
 
+    /// When a failure began, in Unix milliseconds. If the reporting node's clock is skewed, the
+    /// time is converted to this node's clock.
+    private func start(of failure: NodeReport.Failure, in answer: ReportAnswer) -> Int64 {
+        let offset = answer.clockOffset.lowerBound
+        let begin = min(failure.since, answer.report.wallTime)
+        return max(0, min(wallTime, abs(offset) > ClockSkew.tolerance ? begin - offset : begin))
+    }
+
     private func finding(for failure: NodeReport.Failure, in answer: ReportAnswer) -> Finding? {
         let node = answer.node
         let subject = "node:\(answer.node)"
         let age = max(0, answer.report.wallTime - failure.since)
-        // If the other node's clock is skewed, convert its time to this node's clock.
-        let offset = answer.clockOffset.lowerBound
-        let begin = min(failure.since, answer.report.wallTime)
-        let since = max(
-            0, min(wallTime, abs(offset) > ClockSkew.tolerance ? begin - offset : begin))
+        let since = start(of: failure, in: answer)
         let evidence = "\(name(node)): \(failure.message)"
         if let found = dataSetAside(failure.check, at: node, since: since, evidence) {
             return found
