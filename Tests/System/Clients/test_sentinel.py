@@ -431,11 +431,11 @@ def test_haproxy_lets_clients_read_and_delete_on_a_full_primary(transport):
 
 def test_haproxy_drops_its_clients_at_once_if_the_primary_refuses_its_check(transport):
     with proxied(**transport) as (cluster, proxy), proxy.connect(proxy.port) as client:
-        _, *replicas = cluster.nodes
+        primary, *replicas = cluster.nodes
         client("PING")
         replicas[0].kill()
         refused = proxy.await_checks("replicas/node2 is DOWN, reason: Layer4 connection")
-        replicas[1].ask("CLUSTER", "FAILOVER")
+        cluster.emberctl("failover", primary.address, "--yes")
         demoted = proxy.await_checks("primary/node1 is DOWN, reason: Layer7 wrong status")
         with pytest.raises(redis.ConnectionError):
             client.read_response()
