@@ -47,6 +47,8 @@ class Options:
         # The reference of comparisons, and further ones.
         self.redis = redis_server()
         self.more_peers = programs_in("PEERS")
+        # The reference that suffers the same faults as our nodes.
+        self.control = valkey_server() or self.redis
         for name, default in benchmark.numbers.items():
             setattr(self, name, given.get(name) or self.size(default, SMALL.get(name, default)))
         for name in benchmark.switches:

@@ -7,7 +7,7 @@ import statistics
 import time
 
 from Tests.Benchmarks.benchmark import turns
-from Tests.System.Support.cluster import Cluster
+from Tests.System.Support.cluster import Cluster, PeerCluster
 from Tests.System.Support.processes import wait_until
 from Tests.System.Support.workloads import KEYS, Writer
 
@@ -35,7 +35,7 @@ def cut(cluster, key):
         with LocalWriter([lost], key, PAUSE) as inside:
             inside.await_writes(1)
             with lost.host.cut_off():
-                outage = outside.outage(lost)
+                outage = outside.outage(lost, 60)
                 time.sleep(2)  # Long enough for a lease that should have ended.
     [successor] = set(outside.first) - {lost}
     return outage, inside.last[lost].sent >= outside.first[successor].acknowledged
@@ -55,8 +55,23 @@ def cut_repeatedly(options, choose_key, **settings):
 
 def measure_cuts(options, table):
     outages, doubles = cut_repeatedly(options, lambda _, turn: KEYS[turn % len(KEYS)])
+    table.limit("primary cut off by its link: p50", statistics.median(outages), " ms")
     table.limit("primary cut off by its link: all", outages, " ms", 3_000)
     table.zero("  two nodes that took writes at one time", doubles)
+
+
+def measure_cuts_of_peer(options, table):
+    """Each shard is cut off once, because a peer delays a second failover of the same shard."""
+    for timeout in (15_000, 500):
+        outages = []
+        with PeerCluster(replicas=1, has_hosts=True, program=options.redis,
+                         cluster_node_timeout=timeout) as cluster:
+            for key in KEYS[:options.rounds]:
+                outages.append(cut(cluster, key)[0])
+                cluster.await_health()
+        what = f"redis-server, node timeout {timeout} ms, cut off"
+        table.limit(f"{what}: p50", statistics.median(outages), " ms")
+        table.limit(f"{what}: all", outages, " ms")
 
 
 def key_of_follower(cluster, turn):

@@ -15,6 +15,7 @@ acknowledged to the first one that another node acknowledges. A round is one fai
   stalls       sync: a replica is killed or stopped
   handovers    CLUSTER FAILOVER, while clients count; no increment may be lost
   redis        redis-server loses a primary, at three node timeouts
+  redis-cut    its primary's host loses its network link, at two node timeouts; it needs root
   sentinel     kill -9 to the next write of redis-py's Sentinel client, on three nodes with the
                keyspace databases; beside Redis with three sentinels at down-after-milliseconds 1000
   rates        writes with a replica and without one, async and sync, beside redis-server
@@ -26,7 +27,8 @@ import time
 
 from Tests.Benchmarks.benchmark import Benchmark, baseline, in_turn
 from Tests.Benchmarks.cuts import (
-    cut_repeatedly, key_of_follower, key_of_leader, measure_cuts, measure_short_lease)
+    cut_repeatedly, key_of_follower, key_of_leader, measure_cuts, measure_cuts_of_peer,
+    measure_short_lease)
 from Tests.System.Support.cluster import SHARDS, Cluster, PeerCluster
 from Tests.System.Support.processes import HOST, Process, end, entered, wait_until
 from Tests.System.Support.resp import SentinelClient, request_rate
@@ -266,5 +268,5 @@ BENCHMARK = Benchmark(
      "leader": measure_leader,
      "sync": functools.partial(measure_each_failure, "sync", "sync"),
      "stalls": measure_stalls, "handovers": measure_handovers, "redis": measure_redis,
-     "sentinel": measure_sentinel, "rates": measure_rates},
-    optional=["cut", "lease", "baseline"], rounds=20)
+     "redis-cut": measure_cuts_of_peer, "sentinel": measure_sentinel, "rates": measure_rates},
+    optional=["cut", "lease", "baseline", "redis-cut"], rounds=20)

@@ -83,12 +83,18 @@ ROWS = [
         "primary killed: p50", reference=("failovers redis", ".* 500 ms.*p50")),
     Row("Longest write outage after `kill -9` of a primary, ms", "failovers killed",
         "primary killed: all"),
-    Row("Longest write outage after a primary's host is cut off, ms", "failovers cut",
-        "primary cut off"),
-    Row("Median of that outage with a lease of 450 ms, ms", "failovers lease",
-        ".*primary cut off: p50"),
+    Row("Median write outage after a primary's host is cut off, default settings, ms",
+        "failovers cut", "primary cut off.*p50",
+        reference=("failovers redis-cut", ".* 15000 ms.*p50")),
+    Row("The same with our lease at 0.45 s, and the peers' node timeout at 0.5 s",
+        "failovers lease", ".*primary cut off: p50",
+        reference=("failovers redis-cut", ".* 500 ms.*p50")),
     Row("The same if the primary was also the Raft leader", "failovers lease",
         ".*leader cut off: p50"),
+    Row("Longest write outage after a primary's host is cut off, default settings, ms",
+        "failovers cut", "primary cut off.*all"),
+    Row("Failed writes in 150 s, while each node is stopped half of the time, for 0.4 to 1.2 s",
+        "stalls spells-800", ".*with the warm-up"),
     Row("Acknowledged writes lost in {0} failures, out of {1} (`sync`)", "endurance sync",
         r"sync, (\d+) kills and stops, ([\d,]+) writes"),
     Row("`GET` per second, without persistence", "ports resp", "GET.*P=1:", "GET"),
@@ -143,7 +149,7 @@ class Runs:
         benchmark, table = load(name).BENCHMARK, Table()
         numbers = {"kills": KILLS, "rounds": ROUNDS.get(command, self.options.rounds)}
         options = Options(benchmark, parts, self.options.is_small, **self.options.size(numbers, {}))
-        options.redis = self.peers.get(peer, options.redis)
+        options.redis = options.control = self.peers.get(peer, options.redis)
         options.more_peers = []
         report(f"measurements: {command}, {peer or 'once'}")
         try:
@@ -179,7 +185,7 @@ class Runs:
             if row.reference:
                 reference, _ = self.find(*row.reference, peer)
                 theirs[peer] = reference and reference.value
-            elif result.ratio is not None:
+            elif result.reference is not None:
                 theirs[peer] = result.reference
         return Measurement(row, title, statistics.median(ours) if ours else None, theirs)
 

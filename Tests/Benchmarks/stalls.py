@@ -43,7 +43,7 @@ import time
 
 import redis
 
-from Tests.Benchmarks.benchmark import Benchmark, baseline, cpu_percents, peers
+from Tests.Benchmarks.benchmark import Benchmark, baseline, cpu_percents
 from Tests.Benchmarks.impairments import choose_primary, moment_of
 from Tests.System.Support.cgroups import sharing_cpu
 from Tests.System.Support.cluster import Cluster, PeerCluster
@@ -104,6 +104,7 @@ class Subject:
         return {"writes": (len(steps), ""),
                 "errors": (len(texts) - texts.count(TIMEOUT), ""),
                 "timeouts": (texts.count(TIMEOUT), ""),
+                "errors and timeouts, with the warm-up": (len(self.failures()), ""),
                 "failovers": (sum(has_moved for _, has_moved in steps), ""),
                 "writes lost or doubled": (sum(len(lost) + twice for lost, twice in audits), ""),
                 "longest gap": (max(gap for gap, _ in steps), " s")}
@@ -119,8 +120,7 @@ class Subject:
 
 def control(options):
     """A list with the reference, unless it is not wanted."""
-    program = next(iter(peers().values()))
-    return [] if options.no_control else [PeerCluster(replicas=1, program=program)]
+    return [] if options.no_control else [PeerCluster(replicas=1, program=options.control)]
 
 
 def on_loopback(options):

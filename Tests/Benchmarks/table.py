@@ -6,8 +6,9 @@ from typing import NamedTuple
 
 class Result(NamedTuple):
     value: float
-    # These two are None unless the row is a comparison.
+    # None unless another program was measured too.
     reference: float = None
+    # None unless the row is a comparison.
     ratio: float = None
 
 
@@ -48,7 +49,7 @@ class Table:
         another program, and is only shown."""
         values = values if isinstance(values, (list, tuple)) else [values]
         worst = max(values)
-        self.results[what] = Result(worst)
+        self.results[what] = Result(worst, reference)
         self.rows.append((
             what, f"{worst:.1f}{unit}", "" if reference is None else f"{reference:.1f}{unit}", "",
             " ".join(f"{each:.1f}" for each in values),

@@ -251,15 +251,19 @@ class Cluster(Group):
 
 
 class PeerCluster(Group):
-    """A cluster of peers whose replicas follow. `settings` are those of each `Peer`."""
+    """A cluster of peers whose replicas follow. `settings` are those of each `Peer`, and
+    `has_hosts` is as for a `Cluster`."""
 
-    def __init__(self, shards=SHARDS, replicas=0, *, ports=None, **settings):
+    def __init__(self, shards=SHARDS, replicas=0, *, ports=None, has_hosts=False, **settings):
         self.ports = ports or free_ports(shards * (replicas + 1))
         self.shards = shards
+        self.has_hosts = has_hosts
         self.settings = settings
 
     def launch(self):
-        self.start_all([Peer(port=port, **self.settings) for port in self.ports])
+        hosts = self.stack.enter_context(network()) if self.has_hosts else None
+        self.start_all([Peer(port=port, host=hosts and hosts.add_host(), **self.settings)
+                        for port in self.ports])
         run("redis-cli", "--cluster", "create", *(node.address for node in self.nodes),
             "--cluster-replicas", len(self.ports) // self.shards - 1, "--cluster-yes")
         self.await_health()
