@@ -207,7 +207,7 @@ import Testing
         let id = following(isExport ? export : keyImport())
         finish(id)
         confirmClosure()
-        journal.expectChange(.advanceJob(id, phase: CopyPhase.cancelling.rawValue))
+        journal.expectChange(.advanceJob(id, phase: Job.Phase(.cancelling)))
         for phase in CopyPhase.allCases { expectIgnored(.advance(to: phase), by: id) }
         expectIgnored(.succeed(at: 2), by: id)
         expectRefusal(of: CutoverOptions(), by: id, saying: "being cancelled")

@@ -31,25 +31,25 @@ import Testing
         let revision = journal.state.revision
         #expect(create(&journal, 1, manifest(1)) == .job(id(1)))
         #expect(journal.state.jobs[id(1)]?.revision == journal.index)
-        #expect(journal.state.jobs[id(1)]?.phase == "queued")
-        journal.expectChange(.advanceJob(id(1), phase: "meeting"))
-        #expect(journal.state.jobs[id(1)]?.phase == "meeting")
+        #expect(journal.state.jobs[id(1)]?.phase == .queued)
+        journal.expectChange(.advanceJob(id(1), phase: .copying))
+        #expect(journal.state.jobs[id(1)]?.phase == .copying)
         #expect(journal.state.jobs[id(1)]?.revision == journal.index)
-        journal.expect(.unchanged, of: .advanceJob(id(1), phase: "meeting"))
+        journal.expect(.unchanged, of: .advanceJob(id(1), phase: .copying))
         journal.expect(.unchanged, of: .endJob(id(1), .running, at: 6))
         journal.expectChange(.endJob(id(1), .succeeded, at: 7))
         #expect(journal.state.jobs[id(1)]?.status == .succeeded)
         #expect(journal.state.jobs[id(1)]?.endedAt == 7)
-        #expect(journal.state.jobs[id(1)]?.phase == "done")
+        #expect(journal.state.jobs[id(1)]?.phase == .done)
         journal.expect(.unchanged, of: .endJob(id(1), .failed(.noLeader), at: 8))
-        journal.expect(.unchanged, of: .advanceJob(id(1), phase: "later"))
+        journal.expect(.unchanged, of: .advanceJob(id(1), phase: .moving))
         #expect(journal.state.revision == revision, "jobs are not topology")
     }
 
     @Test func `jobs that nobody made are unknown`() {
         var journal = Journal(nodes: 1)
         journal.expectRefusal(
-            .unknownJob(id(1).description), of: .advanceJob(id(1), phase: "meeting"))
+            .unknownJob(id(1).description), of: .advanceJob(id(1), phase: .copying))
         journal.expectRefusal(
             .unknownJob(id(1).description), of: .endJob(id(1), .succeeded, at: 6))
     }

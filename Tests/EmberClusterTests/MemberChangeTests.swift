@@ -89,7 +89,7 @@ func step(_ change: MemberChange, as number: UInt64 = 1) -> ClusterCommand {
         #expect(journal.state.shards[served]?.inSync == copies(1, 2, 3))
         #expect(journal.state.shards[own] == nil)
         #expect(journal.state.jobs[job]?.status == .running)
-        #expect(journal.state.jobs[job]?.phase == "copying")
+        #expect(journal.state.jobs[job]?.phase == .copying)
     }
 
     @Test mutating func `a replica becomes a spare, with a new shard that its process leads`()

@@ -32,7 +32,7 @@ extension ClusterCommand: WireCodable {
         case .createJob(let job): writer.kind(10, job)
         case .advanceJob(let id, let phase):
             writer.kind(11, id)
-            writer.text(phase)
+            writer.value(phase)
         case .endJob(let id, let status, let time):
             writer.kind(12, id, status)
             writer.signedVarint(time)
@@ -95,8 +95,7 @@ extension ClusterCommand: WireCodable {
         case 9: self = .unseal(nonce: try reader.uint64("nonce"))
         case 10: self = .createJob(try reader.value())
         case 11:
-            self = .advanceJob(
-                try reader.value(), phase: try reader.text("phase", limit: commandTextLimit))
+            self = .advanceJob(try reader.value(), phase: try reader.value())
         case 12:
             self = .endJob(
                 try reader.value(), try reader.value(), at: try reader.signedVarint("time"))

@@ -218,7 +218,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         // If the cutover is deferred, copy all slots of the move in one batch.
         let batch = move.options.allowsCutOver ? portion(of: move.slots, move.options) : move.slots
         sender?.begin(batch, byteCount: store.keyspace.memory(of: batch), at: store.offset)
-        if !move.options.allowsCutOver { reportPhase("copying", of: move) }
+        if !move.options.allowsCutOver { reportPhase(.copying, of: move) }
     }
 
     /// Chooses the slots that change owner together next. Each change costs two entries of the log,
@@ -237,7 +237,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         return slots.first(max(count, SlotPause.slotLimit))
     }
 
-    private func reportPhase(_ phase: String, of move: MigrationAssignment.Move) {
+    private func reportPhase(_ phase: Job.Phase, of move: MigrationAssignment.Move) {
         actions.append(.propose(.advanceJob(move.job, phase: phase)))
     }
 
@@ -286,7 +286,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             actions += takeovers.updateClaim(at: now)
         case .advanceJob(let job, let phase) where !isDecided:
             // Operators wait for the phase "ready", so it is proposed again.
-            guard let sender, sender.move.job == job, phase == "ready", sender.phase == .ready
+            guard let sender, sender.move.job == job, phase == .ready, sender.phase == .ready
             else { return }
             reportPhase(phase, of: sender.move)
         default: break
@@ -332,7 +332,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             guard sender.batch == sender.move.slots else { return beginBatch(of: sender.move) }
             self.sender?.awaitCutOver()
             actions += blockers.end(of: sender.move.job)
-            return reportPhase("ready", of: sender.move)
+            return reportPhase(.ready, of: sender.move)
         }
         let portion = portion(of: sender.batch, sender.move.options)
         self.sender?.askForPause(of: portion)
@@ -429,7 +429,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         case (.complete, _): pause?.isComplete = true
         default: break
         }
-        if sender.phase == .ready { reportPhase("copying", of: move) }
+        if sender.phase == .ready { reportPhase(.copying, of: move) }
         records.end(sender, hasFailed: reason != .roleChanged)
         self.sender = nil
         close(sender.id, reason)

@@ -33,7 +33,7 @@ public enum ClusterCommand: Hashable, Sendable {
     /// another one.
     case createJob(Job)
     /// Sets ``Job/phase`` of a running job.
-    case advanceJob(JobID, phase: String)
+    case advanceJob(JobID, phase: Job.Phase)
     /// Ends a running job, at wall-clock milliseconds since 1970.
     case endJob(JobID, Job.Status, at: Int64)
     /// Wraps a change that may be proposed more than once, so that it is applied only once. It is

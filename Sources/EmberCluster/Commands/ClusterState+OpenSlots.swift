@@ -35,7 +35,7 @@ extension ClusterState {
         let outcome = create(job, index)
         guard case .job(let id) = outcome else { return outcome }
         guard id == job.id else { return .refused(.conflictingJob(id)) }
-        jobs.update(id) { $0.phase = "open" }
+        jobs.update(id) { $0.phase = .open }
         openSlots[slot] = OpenSlot(
             slot, opening: index, job: id, from: move.source, to: move.target)
         revision = index
@@ -48,7 +48,7 @@ extension ClusterState {
         guard !open.isReturning else { return .unchanged }
         openSlots.update(open.slot) { $0.isReturning = true }
         jobs.update(open.job) { job in
-            job.phase = "returning"
+            job.phase = .returning
             job.revision = index
         }
         revision = index

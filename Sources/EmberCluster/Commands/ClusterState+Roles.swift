@@ -144,9 +144,9 @@ extension ClusterState {
         // A requested handover, as before a planned stop, is not a failure of the primary. But a
         // primary that hands over because its disk is full has failed. Record that here, because
         // its health report reaches the leader only later.
-        let creator = failover.account.job.flatMap { jobs[$0]?.createdBy }
+        let job = failover.account.job.flatMap { jobs[$0] }
         let hasFailed =
-            failover.account.cause != .requested || creator == Job.creator(forFullDiskOf: former)
+            failover.account.cause != .requested || job?.isCreated(by: .fullDisk(former)) == true
         if hasFailed, successor.id != former, nodesUnderMaintenance[former] == nil {
             noteFailure(of: former, at: failover.account.beganAt, index)
         }

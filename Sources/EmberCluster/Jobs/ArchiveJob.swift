@@ -332,7 +332,7 @@ extension ArchiveRequest: JobRequest {
         record.pending = slots
         record.manifest = state.archive.summary.manifest
         state.jobRecords.archiveJobs[id] = record
-        state.jobs.update(id) { $0.phase = backup == nil ? "verifying" : "copying" }
+        state.jobs.update(id) { $0.phase = backup == nil ? .verifying : .copying }
         if let restore, restore.closesSlots {
             state.closeSlots(restore.targetSlots(in: state), by: id)
         }
@@ -394,7 +394,7 @@ extension ArchiveJobStep: JobUpdate {
             record.isWriting = true
             record.pending = job.request.slots
             record.counts = ArchiveCounts()
-            _ = state.set(\.phase, of: id, to: "writing", index)
+            _ = state.set(\.phase, of: id, to: .writing, index)
         case .written(let slots, let counts, let history) where record.isWriting && leads(history):
             // A slot that has moved since the report stays pending and is written again, because
             // its new shard may have lost keys.

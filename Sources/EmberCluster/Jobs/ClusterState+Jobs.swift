@@ -72,7 +72,7 @@ extension ClusterState {
         job.status = status
         job.blockers = []
         // A failed job keeps the phase that it failed in.
-        if status == .succeeded { job.phase = "done" }
+        if status == .succeeded { job.phase = .done }
         job.endedAt = time
         job.revision = index
         jobs[id] = job

@@ -80,14 +80,13 @@ extension ClusterState {
 
     /// The restores that a recovery has started.
     package func restores(of recovery: JobID) -> [Job] {
-        let creator = Job.creator(forRecovery: recovery)
-        return jobs.filter { $0.createdBy == creator && $0.restoreRequest != nil }
+        jobs.filter { $0.isCreated(by: .shardRecovery(recovery)) && $0.restoreRequest != nil }
     }
 
     /// What the leader should do next for this recovery at `time`, in Unix milliseconds.
     package func nextAction(ofRecovery job: Job, at time: Int64) -> ShardRecoveryAction {
         guard let request = job.recoveryRequest, job.status == .running else { return .wait }
-        if job.phase == ShardRecoveryRequest.fencingPhase {
+        if job.phase == .fencing {
             return nextAction(fencing: request, of: job, at: time)
         }
         let closed = closedSlots(of: job.id)
@@ -108,10 +107,9 @@ extension ClusterState {
             receiver.replicas.map { MemberChange(.add, $0, shard: receiver.shard) }
         }
         if let change = firstChange(of: additions) { return change }
-        let creator = Job.creator(forRecovery: job.id)
         let awaitsReplicas =
             (time &- job.createdAt).magnitude < Self.replicaWait
-            && jobs.contains { $0.createdBy == creator && $0.status == .running }
+            && jobs.contains { $0.isCreated(by: .shardRecovery(job.id)) && $0.status == .running }
         let moving = request.movingSlots
         let isQuarantined = quarantine.contains { !$0.slots.intersection(moving).isEmpty }
         return awaitsReplicas || isQuarantined ? .wait : .assign

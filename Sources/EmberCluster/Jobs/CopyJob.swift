@@ -1,6 +1,6 @@
 // What imports and exports have in common. Each runs in one process, which records its steps here.
 
-/// The phases of an import or an export. The raw value is ``Job/phase``.
+/// The phases of an import or an export. The raw value is that of ``Job/phase``.
 ///
 ///     queued ─▶ closingSlots ─▶ copying ─▶ following ─▶ cuttingOver ─▶ finishing
 ///
@@ -133,7 +133,7 @@ extension Job {
 
     /// The phase of an import or an export; nil once it has succeeded. It means nothing for other
     /// jobs.
-    package var copyPhase: CopyPhase? { CopyPhase(rawValue: phase) }
+    package var copyPhase: CopyPhase? { CopyPhase(rawValue: phase.rawValue) }
 }
 
 /// A change of a running import or export. No update can undo a cancellation.
@@ -222,7 +222,7 @@ extension ClusterState {
     ) -> ApplyOutcome {
         guard let present = job.copyPhase, phase.canFollow(present) else { return .unchanged }
         var changed = job
-        changed.phase = phase.rawValue
+        changed.phase = Job.Phase(phase)
         changed.blockers = blocker.map { [$0] } ?? []
         guard changed != job else { return .unchanged }
         changed.revision = index

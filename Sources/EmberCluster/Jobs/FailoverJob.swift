@@ -58,20 +58,13 @@ extension FailoverRequest: JobRequest {
     package func involves(_ shard: ShardID) -> Bool { self.shard == shard }
 }
 
-extension Job {
-    /// The start of ``createdBy`` for the handover of a primary that is stopping.
-    package static let shutdownPrefix = "shutdown:"
-}
-
 extension ClusterState {
     /// Why a graceful handover without a named successor is refused: only replicas under
     /// maintenance could take over. A primary that is shutting down is exempt, because otherwise no
     /// node would serve the shard.
     func conflict(ofHandover job: Job) -> ClusterError? {
         guard case .failover(let request) = job.kind, request.mode == .graceful,
-            request.successor == nil,
-            !job.createdBy.utf8.starts(with: Job.shutdownPrefix.utf8),
-            let shard = shards[request.shard]
+            request.successor == nil, !job.isOfShutdown, let shard = shards[request.shard]
         else { return nil }
         let granted = nodesUnderMaintenance
         let hasOther = shard.replicas.contains { id in

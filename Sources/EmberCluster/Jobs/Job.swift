@@ -68,12 +68,12 @@ public struct Job: Identifiable, Hashable, Sendable {
     /// Whether the job runs, or how it has ended. ``ClusterCommand/endJob(_:_:at:)`` changes it.
     public var status: Status
     /// The present step, or the last one.
-    public var phase: String
+    public var phase: Phase
     /// When the job was created, in milliseconds since 1970 on the proposing node's wall clock.
     public let createdAt: Int64
     /// When the job ended, in wall-clock milliseconds since 1970; nil while it runs.
     public var endedAt: Int64?
-    /// The client that asked: `rest` or `resp`, with its address.
+    /// Who has started the job, for example `rest:10.0.0.9` for a client, or `autopilot`.
     public let createdBy: String
     /// The caller's `Idempotency-Key`, committed with the job that it made.
     public let idempotencyKey: String?
@@ -88,7 +88,7 @@ public struct Job: Identifiable, Hashable, Sendable {
 
     /// Creates a job. The defaults describe a new job for ``ClusterCommand/createJob(_:)``.
     public init(
-        id: JobID, kind: Kind, status: Status = .running, phase: String = "queued",
+        id: JobID, kind: Kind, status: Status = .running, phase: Phase = .queued,
         createdAt: Int64, endedAt: Int64? = nil, createdBy: String,
         idempotencyKey: String? = nil, blockers: [JobBlocker] = [], revision: Revision = 0
     ) {
@@ -138,16 +138,5 @@ extension Job {
         package static func step(_ goal: ClusterSpec.Goal, because reason: String) -> Purpose {
             .step(goal, reason: AuditRecord.truncated(reason))
         }
-    }
-
-    /// The value of ``createdBy`` for jobs that the autopilot starts.
-    package static let autopilot = "autopilot"
-
-    /// Whether a client has asked for the job, as opposed to a node starting it by itself.
-    package var isOfClient: Bool { createdBy.hasPrefix("rest:") || createdBy.hasPrefix("resp:") }
-
-    /// The ``createdBy`` of a client: `rest:10.0.0.9`, or `rest:ann@10.0.0.9` if it has logged in.
-    package static func author(port: String, user: String, at address: String) -> String {
-        user == User.defaultName ? "\(port):\(address)" : "\(port):\(user)@\(address)"
     }
 }

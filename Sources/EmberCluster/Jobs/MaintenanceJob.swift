@@ -146,7 +146,7 @@ extension MaintenanceRequest: JobRequest {
         state.jobRecords.maintenances[id] = MaintenanceRecord(
             id: id, requestRevision: job.revision, renewalRevision: job.revision,
             renewedAt: job.createdAt)
-        state.jobs.update(id) { $0.phase = "waiting" }
+        state.jobs.update(id) { $0.phase = .waiting }
     }
 
     /// The first field that is out of its range, as the API names it; nil if there is none.
@@ -220,7 +220,7 @@ extension MaintenanceUpdate: JobUpdate {
             record.grant = MaintenanceRecord.Grant(
                 processes: processes, time: time, revision: index)
             record.renewedAt = time
-            state.jobs.update(id) { $0.phase = "granted" }
+            state.jobs.update(id) { $0.phase = .granted }
             state.jobs.update(id) { $0.blockers = [] }
             // Advance the revision. Other grants and autopilot steps are conditional on it, so
             // those that were planned without knowing of this grant are refused.

@@ -77,7 +77,7 @@ extension MemberChange: JobRequest {
         precondition(outcome == .changed, "\(self) was accepted, and is \(outcome.name)")
         _ =
             action == .add
-            ? state.set(\.phase, of: id, to: "copying", job.revision)
+            ? state.set(\.phase, of: id, to: .copying, job.revision)
             : state.end(id, .succeeded, job.createdAt, job.revision)
     }
 }

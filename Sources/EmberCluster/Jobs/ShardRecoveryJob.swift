@@ -63,8 +63,6 @@ public struct ShardRecoveryRequest: Hashable, Sendable {
     package let source: Source
     package var parts: [Part]
 
-    package static let fencingPhase = "fencing"
-
     package init(_ parts: [Part], from source: Source) {
         self.parts = parts
         self.source = source
@@ -120,12 +118,12 @@ extension ShardRecoveryRequest: JobRequest {
     }
 
     package func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool {
-        state.jobs[id]?.phase == Self.fencingPhase || !state.closedSlots(of: id).isEmpty
+        state.jobs[id]?.phase == .fencing || !state.closedSlots(of: id).isEmpty
     }
 
     package func didStart(_ id: JobID, in state: inout ClusterState) {
         guard let job = state.jobs[id] else { preconditionFailure("job \(id) has not started") }
-        state.jobs.update(id) { $0.phase = Self.fencingPhase }
+        state.jobs.update(id) { $0.phase = .fencing }
         state.closeSlots(slots, by: id)
         if Mutant.lostSlotsLeftOpen.isPlanted { state.reopenSlots(of: id) }
         for part in parts { state.endMigrations(of: part.shard, for: job) }
@@ -145,7 +143,7 @@ extension ShardRecoveryRequest: JobRequest {
         if job.status == .succeeded, state.archive.isOn {
             state.noteTenures(of: slots, job.revision)
         }
-        guard job.phase == Self.fencingPhase else { return }
+        guard job.phase == .fencing else { return }
         for shard in state.shards.map(\.id) {
             let held = state.heldSlots(of: shard).intersection(movingSlots)
             _ = state.assign([SlotAssignment(shard: shard, slots: held)], job.revision)
@@ -182,7 +180,7 @@ extension ShardRecoveryStep: JobUpdate {
             return .refused(.unknownJob(id.description))
         }
         guard job.status == .running else { return .refused(.jobEnded(id)) }
-        let isFencing = job.phase == ShardRecoveryRequest.fencingPhase
+        let isFencing = job.phase == .fencing
         switch kind {
         case .assign:
             guard isFencing else { return .unchanged }
@@ -193,7 +191,7 @@ extension ShardRecoveryStep: JobUpdate {
                 return .refused(error)
             }
             if request.source == .empty { state.reopenSlots(of: id, at: index) }
-            let phase = request.source == .upload ? "awaiting upload" : "restoring"
+            let phase: Job.Phase = request.source == .upload ? .awaitingUpload : .restoring
             return state.set(\.phase, of: id, to: phase, index)
         case .restore(let restore, let restoreID, let time):
             // A former leader may propose the same restore again. Once the slots are open, it
@@ -202,7 +200,7 @@ extension ShardRecoveryStep: JobUpdate {
             guard !isFencing, restore.slots.subtracting(own).isEmpty else { return .unchanged }
             let child = Job(
                 id: restoreID, kind: .archive(ArchiveRequest(.restore(restore))), createdAt: time,
-                createdBy: Job.creator(forRecovery: id))
+                createdBy: Job.Creator.shardRecovery(id).text)
             return state.create(child, index)
         }
     }
@@ -216,21 +214,11 @@ extension ClusterCommand {
 }
 
 extension Job {
-    private static let recoveryPrefix = "shard-recovery:"
-
     /// The job's request if it recovers lost shards; otherwise nil.
     package var recoveryRequest: ShardRecoveryRequest? {
         if case .shardRecovery(let request) = kind { request } else { nil }
     }
 
     /// Whether the job recovers lost shards, and has given their slots to the receivers.
-    var awaitsRestores: Bool {
-        recoveryRequest != nil && phase != ShardRecoveryRequest.fencingPhase
-    }
-
-    /// The ``createdBy`` of the jobs that a recovery of lost shards starts.
-    package static func creator(forRecovery id: JobID) -> String { recoveryPrefix + "\(id)" }
-
-    /// Whether a recovery of lost shards has started the job.
-    package var isStepOfRecovery: Bool { createdBy.hasPrefix(Self.recoveryPrefix) }
+    var awaitsRestores: Bool { recoveryRequest != nil && phase != .fencing }
 }

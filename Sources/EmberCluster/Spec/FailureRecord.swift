@@ -203,11 +203,6 @@ extension ClusterState {
     }
 }
 
-extension Job {
-    /// ``createdBy`` of the handover that a primary asks for when its disk is full.
-    package static func creator(forFullDiskOf node: NodeID) -> String { "disk-full:\(node)" }
-}
-
 extension Duration {
     /// The distance of two wall-clock times in milliseconds. They come from different clocks, so
     /// either may be the later one.

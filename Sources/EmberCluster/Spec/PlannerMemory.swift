@@ -118,7 +118,7 @@ extension ClusterState {
     /// Keeps what the autopilot must know of a job that has ended.
     mutating func remember(_ job: Job, endedAt time: Int64) {
         let end = PlannerMemory.Ending(of: job.id, at: time)
-        guard job.isOfClient || job.createdBy == Job.autopilot else { return }
+        guard job.isOfClient || job.isCreated(by: .autopilot) else { return }
         if case .failover(let request) = job.kind, let shard = shards[request.shard] {
             remember(job, end, handingOver: shard)
         } else if case .migration(let plan) = job.kind {

@@ -22,11 +22,6 @@ extension ClusterState {
     }
 }
 
-extension Job {
-    /// ``createdBy`` of what the cluster does by itself.
-    fileprivate static let automaticAuthor = "cluster"
-}
-
 extension JobID {
     /// A UUIDv7 that every node derives alike from a record of the log.
     fileprivate init(at milliseconds: Int64, revision: Revision) {
@@ -44,10 +39,10 @@ extension FailoverRecord {
         let time = account.fencingMilliseconds &+ account.collectingMilliseconds
         return Job(
             id: operationID, kind: .failover(FailoverRequest(shard: shard, mode: account.mode)),
-            status: .succeeded, phase: "done", createdAt: account.beganAt,
+            status: .succeeded, phase: .done, createdAt: account.beganAt,
             endedAt: account.beganAt &+ Int64(clamping: time),
             // The log may have forgotten the job of a requested failover.
-            createdBy: account.job == nil ? Job.automaticAuthor : "unknown", revision: id)
+            createdBy: account.job == nil ? Job.Creator.cluster.text : "unknown", revision: id)
     }
 }
 
@@ -58,8 +53,8 @@ extension SkippedFailover {
     package var job: Job {
         Job(
             id: operationID, kind: .failover(FailoverRequest(shard: shard, mode: .forced)),
-            status: .failed(error), phase: "skipped", createdAt: at, endedAt: at,
-            createdBy: Job.automaticAuthor, revision: id)
+            status: .failed(error), phase: .skipped, createdAt: at, endedAt: at,
+            createdBy: Job.Creator.cluster.text, revision: id)
     }
 
     private var error: ClusterError {

@@ -26,7 +26,7 @@ extension ChangeSummary {
         case .createJob(let job), .openSlot(let job):
             self.init(
                 "start_operation", of: "operation:\(job.id)", list(job.kind.request.auditFields))
-        case .endJob(let id, _, _), .advanceJob(let id, CopyPhase.cancelling.rawValue):
+        case .endJob(let id, _, _), .advanceJob(let id, Job.Phase(.cancelling)):
             self.init("cancel_operation", of: "operation:\(id)")
         case .updateJob(let id, .copy(let update)) where update.auditFields != nil:
             self.init(name, of: "operation:\(id)", list(update.auditFields ?? []))

@@ -47,7 +47,7 @@ extension ClusterService {
     /// Asks the node that runs an import or an export to stop it, and waits until it has stopped,
     /// because keys may still arrive until then.
     fileprivate func stopCopy(_ id: JobID) async throws(ClusterError) {
-        try await commit(.advanceJob(id, phase: CopyPhase.cancelling.rawValue))
+        try await commit(.advanceJob(id, phase: Job.Phase(.cancelling)))
         // If the node never learns of the cancellation, its lease for writing keys expires before
         // this deadline.
         _ = await control.published.view(by: deadline(.seconds(10))) {
@@ -82,7 +82,7 @@ protocol ServedCopy: ServedJob {}
 
 extension ServedCopy {
     var cancellingRole: AccessRole { .admin }
-    var stoppingPhase: String? { CopyPhase.cancelling.rawValue }
+    var stoppingPhase: Job.Phase? { Job.Phase(.cancelling) }
 
     func stop(_ id: JobID, by service: ClusterService) async throws(ClusterError) {
         try await service.stopCopy(id)

@@ -169,7 +169,7 @@ extension ClusterService {
         // A node that stops may be unable to follow the log, so it does not wait for a newer view.
         let job = try await startFailover(
             request, in: self.view, isStopping: true,
-            createdBy: "\(Job.shutdownPrefix)\(self.view.selfID)", idempotencyKey: nil)
+            createdBy: Job.Creator.shutdown(self.view.selfID).text, idempotencyKey: nil)
         let view = await control.published.view(by: deadline) { view in
             // Stop waiting if this node is no longer the primary, or no successor is left. A
             // suspect replica still counts, because it may only have stalled for a moment.

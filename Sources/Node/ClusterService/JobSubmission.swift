@@ -34,7 +34,7 @@ protocol ServedJob {
     typealias Request = () throws -> JobSubmission
 
     /// The phase in which a cancelled job waits for ``stop(_:by:)``; by default nil, for none.
-    var stoppingPhase: String? { get }
+    var stoppingPhase: Job.Phase? { get }
     /// The role that a client needs to cancel the job. It has no default, so that each kind must
     /// decide.
     var cancellingRole: AccessRole { get }
@@ -52,7 +52,7 @@ protocol ServedJob {
 }
 
 extension ServedJob {
-    var stoppingPhase: String? { nil }
+    var stoppingPhase: Job.Phase? { nil }
     func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] { job.blockers }
     func update(for change: MigrationOptionsChange) -> Job.Update? { nil }
     func resume(_ job: Job, for request: Request, by service: ClusterService) throws {}

@@ -127,6 +127,6 @@ extension DataDriver {
             .createJob(
                 Job(
                     id: JobID(at: wallClock, using: &generator), kind: .failover(request),
-                    createdAt: wallClock, createdBy: Job.creator(forFullDiskOf: replicator.node))))
+                    createdAt: wallClock, createdBy: Job.Creator.fullDisk(replicator.node).text)))
     }
 }

@@ -18,7 +18,7 @@ import WireCodec
     }
 
     private func phase(_ text: String, _ job: JobID) -> ClusterCommand {
-        .advanceJob(job, phase: text)
+        .advanceJob(job, phase: Job.Phase(rawValue: text))
     }
 
     /// A job that nobody works on: its phase is the last label that was committed.
@@ -151,9 +151,10 @@ import WireCodec
         // What one node reports as applied, in order; the leader sets its own phases of the job.
         let words = Set(calls.map(\.word))
         for (node, event) in cluster.events where node == 0 {
-            if case .applied(.advanceJob(job, let word), .changed, _) = event, words.contains(word)
+            if case .applied(.advanceJob(job, let phase), .changed, _) = event,
+                words.contains(phase.rawValue)
             {
-                applied.append(word)
+                applied.append(phase.rawValue)
             }
         }
         #expect(applied.count == Set(applied).count, "seed \(seed): made twice: \(applied)")

@@ -64,7 +64,7 @@ import Testing
 
     @Test func `a copy whose node dies during its cancellation is cancelled`() throws {
         let (cluster, job) = try copying(isExport: false)
-        _ = cluster.answer(0, .propose(.advanceJob(job, phase: CopyPhase.cancelling.rawValue)))
+        _ = cluster.answer(0, .propose(.advanceJob(job, phase: Job.Phase(.cancelling))))
         cluster.kill(2)
         #expect(try end(of: job, in: cluster).status == .cancelled)
     }

@@ -191,7 +191,8 @@ extension Draw {
 
     package mutating func job() -> Job {
         Job(
-            id: jobID(), kind: jobKind(), status: status(), phase: text(), createdAt: time(),
+            id: jobID(), kind: jobKind(), status: status(), phase: Job.Phase(rawValue: text()),
+            createdAt: time(),
             endedAt: optional { $0.time() }, createdBy: text(),
             idempotencyKey: optional { $0.text() }, revision: counter())
     }
@@ -237,7 +238,8 @@ extension Draw {
             .unassignSlots(fewSlots(), from: optional { $0.shardID() }),
             .releaseSlots(shardID(), upTo: counter()), .bumpEpoch(shardID()), .seal(seal()),
             .unseal(nonce: generator.next()), .createJob(job()),
-            .advanceJob(jobID(), phase: text()), .endJob(jobID(), status(), at: time()),
+            .advanceJob(jobID(), phase: Job.Phase(rawValue: text())),
+            .endJob(jobID(), status(), at: time()),
             .labelNode(node(), zone: zone()), .preferVoting(node(), voting()),
             .readmitNode(node(), nonce: generator.next()),
             .admitProcess(process(), after: boot()),

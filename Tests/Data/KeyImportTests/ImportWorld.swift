@@ -228,7 +228,7 @@ final class ImportWorld {
     func cancel() {
         guard job.status == .running else { return }
         node.stoppedAt = node.stoppedAt ?? time
-        apply(.advanceJob(node.id, phase: CopyPhase.cancelling.rawValue))
+        apply(.advanceJob(node.id, phase: Job.Phase(.cancelling)))
     }
 
     // MARK: Steps

@@ -121,7 +121,7 @@ import Testing
         fill("a", 70)
         let job = try #require(world.move(slot, from: 0, MigrationOptionsChange(cutOver: .manual)))
         for _ in 0..<100 { world.pass() }
-        #expect(world.state.jobs[job]?.phase == "ready")
+        #expect(world.state.jobs[job]?.phase == .ready)
         // They count as free, because the source still has them.
         guard case .rooms(let rooms) = world.movers[1].answer(to: .room, about: SlotSet()) else {
             throw ClusterError.internal("no room")

@@ -27,7 +27,7 @@ import Testing
             world.pass()
         }
         #expect(moved(in: world).isEmpty)
-        #expect(world.state.jobs[job]?.phase == "ready")
+        #expect(world.state.jobs[job]?.phase == .ready)
         #expect(world.movers[0].totals.pauseCount == 0)
         world.commit(.steerMigration(job, MigrationOptionsChange(cutOver: .automatic)))
         let copied = world.movers[0].sender?.copiedByteCount
@@ -201,11 +201,11 @@ import Testing
         let second = try #require(
             world.move(slots(100...199), from: 0, MigrationOptionsChange(cutOver: .manual)))
         for _ in 0..<100 { world.pass() }
-        #expect(world.state.jobs[second]?.phase == "ready")
+        #expect(world.state.jobs[second]?.phase == .ready)
         world.commit(.steerMigration(first, MigrationOptionsChange(isPaused: false)))
         for _ in 0..<200 { world.pass() }
         #expect(moved(in: world) == slots(0...99))
-        #expect(world.state.jobs[second]?.phase == "ready")
+        #expect(world.state.jobs[second]?.phase == .ready)
         #expect(world.mistakes == [])
     }
 

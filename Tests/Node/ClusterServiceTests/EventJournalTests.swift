@@ -107,7 +107,7 @@ import Testing
         let change = MemberChange(.release, node(4), shard: shard(1), remaining: remaining)
         let job = Job(
             id: JobID(high: 0x7000, low: 1 << 63), kind: .membership(change), createdAt: 0,
-            createdBy: Job.autopilot)
+            createdBy: Job.Creator.autopilot.text)
         let seen = publish { $0.apply(.createJob(job)) }
         let own = try #require(draft.state.nodes[node(4)]).shard
         #expect(

@@ -158,7 +158,7 @@ import Testing
             try await service.cancelJob(job.id.description).commit()
         }
         #expect(ended.status == .cancelled && ended.endedAt == 7)
-        let asking = EngineCall.propose(.advanceJob(job.id, phase: CopyPhase.cancelling.rawValue))
+        let asking = EngineCall.propose(.advanceJob(job.id, phase: Job.Phase(.cancelling)))
         #expect(control.calls == [asking])
     }
 

@@ -66,7 +66,7 @@ import Testing
     {
         var draft = Self.six
         draft.health[5] = .dead
-        #expect(try await start(service(draft), request(2)).phase == "waiting")
+        #expect(try await start(service(draft), request(2)).phase == .waiting)
         let error = await #expect(throws: ClusterError.self) {
             try await start(service(), request(2, 5))
         }
@@ -130,6 +130,6 @@ import Testing
         let busy = admin.acting(for: bob)
         for _ in 0..<MaintenanceRequest.openLimit { _ = try await start(busy, request(5)) }
         await #expect(throws: ClusterError.self) { try await start(busy, request(5)) }
-        #expect(try await start(admin, request(6)).phase == "waiting")
+        #expect(try await start(admin, request(6)).phase == .waiting)
     }
 }

@@ -157,7 +157,7 @@ import Testing
                 remaining: primary.inSync.filter { $0.node == primary.primary })
             var job = Job(
                 id: Exchanges.job, kind: .membership(release), createdAt: StubCluster.created,
-                createdBy: Job.autopilot)
+                createdBy: Job.Creator.autopilot.text)
             job.purpose = .step(.copies, reason: "one too many")
             api.cluster.apply(.createJob(job))
             #expect(try await values() == ["1", "0", "0", "0", "1"])

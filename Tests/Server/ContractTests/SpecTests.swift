@@ -151,7 +151,7 @@ import Testing
             let change = MemberChange(.add, StubCluster.nodeIDs[3], shard: StubCluster.shardIDs[0])
             var job = Job(
                 id: Exchanges.job, kind: .membership(change), createdAt: StubCluster.created,
-                createdBy: Job.autopilot)
+                createdBy: Job.Creator.autopilot.text)
             job.purpose = .step(.failureDomains, reason: "two share a zone")
             api.cluster.apply(.createJob(job))
             let reply = try await api.send(.get("/v1/operations/\(job.id)"))

@@ -17,7 +17,7 @@ extension ClusterEngine {
         if calls.hasEngineChange { return }
         for job in state.jobs where !job.status.isEnded {
             switch job.kind {
-            case .join(let target) where job.phase == JobController.copyingPhase:
+            case .join(let target) where job.phase == .copying:
                 watchCopy(job, at: target, now: now)
             case .bootstrap, .join: gatherNodes(for: job, at: now)
             // These have controllers of their own.
@@ -30,7 +30,7 @@ extension ClusterEngine {
             case .keyJob: watchKeyJob(job, at: now)
             case .quorumRecovery:
                 let step: JobStep =
-                    haveShardsRecovered ? .end(.succeeded) : .setPhase("failing over")
+                    haveShardsRecovered ? .end(.succeeded) : .setPhase(.failingOver)
                 take(step, for: job, at: now)
             }
             if calls.hasEngineChange { return }
@@ -50,7 +50,7 @@ extension ClusterEngine {
     /// left to scan.
     private mutating func watchKeyJob(_ job: Job, at now: Instant) {
         let isDone = state.remainingSlots(ofKeyJob: job.id).isEmpty
-        take(isDone ? .end(.succeeded) : .setPhase("scanning"), for: job, at: now)
+        take(isDone ? .end(.succeeded) : .setPhase(.scanning), for: job, at: now)
     }
 
     /// Watches the initial sync of a node that has joined as a replica.

@@ -75,8 +75,8 @@ extension ClusterEngine {
         }
         // Record the phase only after a second. An extra entry for each slot would slow down
         // scripts that move slots one by one.
-        if options.allowsCutOver, job.phase != "moving", time - job.createdAt > 1_000 {
-            proposeInternally(.advanceJob(job.id, phase: "moving"), at: now)
+        if options.allowsCutOver, job.phase != .moving, time - job.createdAt > 1_000 {
+            proposeInternally(.advanceJob(job.id, phase: .moving), at: now)
         }
     }
 

@@ -5,7 +5,7 @@ import WireCodec
 enum JobStep: Equatable, Sendable {
     /// Record what the job waits for.
     case addBlocker([JobBlocker])
-    case setPhase(String)
+    case setPhase(Job.Phase)
     case meet(JoinTarget, position: Int)
     case replicate(NodeID, ShardID)
     /// Commit the command that sets the cluster's initial spec.
@@ -46,9 +46,6 @@ struct JobController: Sendable {
         /// Nonce of the first request. A later join has another nonce.
         var nonce: UInt64?
     }
-
-    /// The phase of a join whose node has become a replica.
-    static let copyingPhase = "copying"
 
     private let timeout: Duration
     private let sealTimeout: Duration
@@ -145,7 +142,7 @@ struct JobController: Sendable {
         switch trial.apply(.replicate(node, shard, expecting: nil), at: state.revision + 1) {
         case .refused(let error): return error.isRetryable && !isLate ? [] : [.end(.failed(error))]
         case .changed: return [.replicate(node, shard)]
-        default: return [.setPhase(Self.copyingPhase)]
+        default: return [.setPhase(.copying)]
         }
     }
 
@@ -176,10 +173,10 @@ struct JobController: Sendable {
             return [.specify(entry)]
         }
         guard manifest.keyspace == .slots else {
-            return [.setPhase("assigning slots"), .layOutDatabases(groups[0][0].id)]
+            return [.setPhase(.assigningSlots), .layOutDatabases(groups[0][0].id)]
         }
         let assignments = zip(shards, manifest.slots).map { SlotAssignment(shard: $0, slots: $1) }
-        return [.setPhase("assigning slots"), .assign(assignments)]
+        return [.setPhase(.assigningSlots), .assign(assignments)]
     }
 
     /// The steps that make the nodes of each group replicas of its first node; nil when that is
@@ -199,7 +196,7 @@ struct JobController: Sendable {
                 steps.append(.replicate(node.id, shard))
             }
         }
-        return steps.isEmpty ? nil : [.setPhase("attaching replicas")] + steps
+        return steps.isEmpty ? nil : [.setPhase(.attachingReplicas)] + steps
     }
 
     /// The job ends when every node has applied the changes, every primary has a lease, and the
@@ -207,7 +204,7 @@ struct JobController: Sendable {
     private func wait(for lagging: NodeID?, in state: ClusterState, isLate: Bool) -> [JobStep] {
         guard let lagging else { return [.end(.succeeded)] }
         guard isLate else {
-            return [.setPhase("waiting for node \(lagging.short) to start serving")]
+            return [.setPhase(.waitingToServe(lagging))]
         }
         let address = state.nodes[lagging]?.address.resp ?? lagging.description
         return [.end(.failed(.unreachable(address: address)))]

@@ -121,7 +121,5 @@ struct NodeGathering: Sendable {
     }
 
     /// The phase of a job that still lacks nodes.
-    var phase: String {
-        "joining \(targets.count { $0.node == nil }) of \(targets.count) nodes"
-    }
+    var phase: Job.Phase { .joining(targets.count { $0.node == nil }, of: targets.count) }
 }

@@ -27,7 +27,7 @@ package struct ClusterEvent: Hashable, Sendable {
         case healthChanged(NodeID, from: MemberHealth, to: MemberHealth)
         /// The status of a job has changed. `from` is nil if the job has just been created.
         case jobChanged(JobID, from: Job.Status?, to: Job.Status)
-        case jobProgressed(JobID, from: String, to: String)
+        case jobProgressed(JobID, from: Job.Phase, to: Job.Phase)
         case keysFlushed(KeyFlush)
     }
 

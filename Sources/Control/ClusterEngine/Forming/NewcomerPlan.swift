@@ -22,7 +22,7 @@ struct NewcomerPlan {
     init(state: ClusterState, alive: Set<NodeID>) {
         self.state = state
         self.alive = alive
-        let fenced = state.shardRecoveries.filter { $0.phase == ShardRecoveryRequest.fencingPhase }
+        let fenced = state.shardRecoveries.filter { $0.phase == .fencing }
             .flatMap { $0.recoveryRequest?.parts ?? [] }
         serving = Set(state.slots.runs.map(\.shard)).union(fenced.map(\.shard))
     }

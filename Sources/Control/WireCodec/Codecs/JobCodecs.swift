@@ -45,7 +45,7 @@ extension Job: WireCodable {
         writer.value(id)
         writer.value(kind)
         writer.value(status)
-        writer.text(phase)
+        writer.value(phase)
         writer.signedVarint(createdAt)
         writer.optionalTime(endedAt)
         writer.text(createdBy)
@@ -56,12 +56,19 @@ extension Job: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
             id: try reader.value(), kind: try reader.value(), status: try reader.value(),
-            phase: try reader.text("phase", limit: commandTextLimit),
-            createdAt: try reader.signedVarint("created at"),
+            phase: try reader.value(), createdAt: try reader.signedVarint("created at"),
             endedAt: try reader.optionalTime("ended at"),
             createdBy: try reader.text("created by", limit: commandTextLimit),
             idempotencyKey: try reader.optionalText("idempotency key", limit: commandTextLimit),
             revision: try reader.counter("revision"))
+    }
+}
+
+extension Job.Phase: WireCodable {
+    package func encode(into writer: inout WireWriter) { writer.text(rawValue) }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(rawValue: try reader.text("phase", limit: commandTextLimit))
     }
 }
 

@@ -424,7 +424,8 @@ struct ArchiveLeader {
             return
         }
         let job = service.makeJob(
-            .archive(request), createdBy: schedule.map { "schedule:\($0.id)" } ?? "archive")
+            .archive(request),
+            createdBy: (schedule.map { .schedule($0.id) } ?? Job.Creator.archive).text)
         try await service.commitForArchive(.createJob(job))
     }
 

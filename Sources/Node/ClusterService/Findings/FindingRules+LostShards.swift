@@ -69,7 +69,7 @@ extension FindingRules {
     func cancellation(of job: Job) -> (remedy: String, command: Finding.Command)? {
         let nodes = job.recoveryRequest?.parts.filter { !state.heldSlots(of: $0.shard).isEmpty }
             .flatMap(\.nodes)
-        guard job.phase == ShardRecoveryRequest.fencingPhase,
+        guard job.phase == .fencing,
             let node = nodes?.first(where: { view.health(of: $0).isPresent })
         else { return nil }
         let remedy = """

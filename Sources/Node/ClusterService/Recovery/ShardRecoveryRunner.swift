@@ -34,7 +34,7 @@ package struct ShardRecoveryRunner: Sendable {
         case .wait: return
         case .changeMember(let change):
             let step = service.makeJob(
-                .membership(change), createdBy: Job.creator(forRecovery: job.id))
+                .membership(change), createdBy: Job.Creator.shardRecovery(job.id).text)
             guard await attempt(.createJob(step)) else { return }
         case .assign:
             // Check that the archive can restore the slots before reassigning them. Afterwards, the

@@ -41,7 +41,7 @@ package struct Autopilot: Sendable {
                 by: service.deadline(.seconds(60)), satisfying: \.isPiloting)
             guard view.isPiloting, !service.published.isClosed else { continue }
             let caller = Caller(
-                principal: Principal(name: Job.autopilot, role: .operator),
+                principal: Principal(name: Job.Creator.autopilot.text, role: .operator),
                 address: view.selfAddress.resp, action: "plan")
             var pause = Self.planPause
             do {
@@ -109,7 +109,8 @@ package struct Autopilot: Sendable {
         var caller = service.caller
         caller.reason = step.reason
         _ = try await service.acting(for: caller).start(
-            step.job, for: .step(step.goal, because: step.reason), createdBy: Job.autopilot,
+            step.job, for: .step(step.goal, because: step.reason),
+            createdBy: Job.Creator.autopilot.text,
             idempotencyKey: nil, expecting: condition)
         return true
     }
@@ -126,7 +127,7 @@ package struct Autopilot: Sendable {
     ) async throws(ClusterError) -> Bool {
         guard let job = view.state.planJobs.first,
             !view.state.jobs.contains(where: {
-                $0.status == .running && $0.createdBy == Job.autopilot
+                $0.status == .running && $0.isCreated(by: .autopilot)
             })
         else { return false }
         if plan.isConverged {

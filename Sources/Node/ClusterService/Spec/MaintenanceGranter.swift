@@ -51,7 +51,7 @@ package struct MaintenanceGranter: Sendable {
     private var asAutopilot: ClusterService {
         service.acting(
             for: Caller(
-                principal: Principal(name: Job.autopilot, role: .operator),
+                principal: Principal(name: Job.Creator.autopilot.text, role: .operator),
                 address: service.view.selfAddress.resp, action: "maintenance"))
     }
 
@@ -133,7 +133,7 @@ package struct MaintenanceGranter: Sendable {
                     view.state.runningHandoverCount < Self.handoverLimit
                 else { continue }
                 _ = try await asAutopilot.start(
-                    .failover(request), createdBy: "maintenance:\(maintenance.id)",
+                    .failover(request), createdBy: Job.Creator.maintenance(maintenance.id).text,
                     idempotencyKey: nil, expecting: condition)
             case .transferLeadership(let node):
                 // Transfer the leadership last, because a new leader would have to begin the

@@ -97,7 +97,7 @@ extension ClusterDocument {
             active_operations: view.state.jobs.filter { !$0.status.isEnded }.map { job in
                 ActiveOperationDocument(
                     id: job.id.description, kind: job.kindName.rawValue,
-                    phase: Job.name(ofPhase: job.phase))
+                    phase: job.phase.description)
             },
             pauses: view.state.automation.pauses.filter { $0.expiresAt > now }.map {
                 PauseDocument($0)

@@ -146,7 +146,8 @@ extension ControlHandlers {
     /// The name of the client, for the record of a job.
     func origin(of request: HTTPRequest) -> String {
         let user = (try? caller(of: request))?.principal.name ?? User.defaultName
-        return Job.author(port: "rest", user: user, at: request.clientAddress.hostDescription)
+        let address = request.clientAddress.hostDescription
+        return Job.Creator.client(.rest, user: user, address: address).text
     }
 }
 

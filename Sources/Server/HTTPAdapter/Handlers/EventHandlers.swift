@@ -205,8 +205,8 @@ private struct EventDetail {
             self.init(.operationChanged, "operation:\(id)", old?.name.rawValue, new.name.rawValue)
         case .jobProgressed(let id, let old, let new):
             self.init(
-                .operationProgressed, "operation:\(id)", Job.name(ofPhase: old),
-                Job.name(ofPhase: new))
+                .operationProgressed, "operation:\(id)", old.description,
+                new.description)
         }
     }
 

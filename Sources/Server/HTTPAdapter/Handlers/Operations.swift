@@ -138,11 +138,6 @@ extension Job {
         else { return location }
         return "/v1/nodes/\(node.id)"
     }
-
-    /// A phase of the log as the API writes it: `cutting over` is `cutting_over`.
-    static func name(ofPhase phase: String) -> String {
-        String(phase.map { $0 == " " || $0 == "-" ? "_" : $0 })
-    }
 }
 
 extension Job.Status {
@@ -162,7 +157,7 @@ extension OperationDocument {
         if case .failed(let error) = job.status { problem = Problem(error) }
         self.init(
             id: job.id.description, kind: job.kindName.rawValue, state: job.status.name.rawValue,
-            phase: Job.name(ofPhase: job.phase), subject: "cluster:\(view.state.id)",
+            phase: job.phase.description, subject: "cluster:\(view.state.id)",
             // A failover that is only on record has no request in the log.
             request: view.state.jobs[job.id] == nil ? nil : OperationRequestDocument(),
             created_by: job.createdBy,

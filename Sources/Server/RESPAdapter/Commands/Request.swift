@@ -22,7 +22,8 @@ struct Request {
     var view: ClusterView { server.published.view }
     /// The sender as jobs record it.
     var author: String {
-        Job.author(port: "resp", user: sender.details.withLock { $0.user }, at: "\(sender.address)")
+        let user = sender.details.withLock { $0.user }
+        return Job.Creator.client(.resp, user: user, address: "\(sender.address)").text
     }
 
     var arityError: CommandError { .line("ERR wrong number of arguments for '\(name)' command") }

@@ -250,7 +250,7 @@ struct SpecCensus {
         spec.shardCount == nil
             && state.jobs.contains { job in
                 guard case .migration(let plan) = job.kind else { return false }
-                return job.createdBy != Job.autopilot && plan.moves.contains { $0.source == shard }
+                return !job.isCreated(by: .autopilot) && plan.moves.contains { $0.source == shard }
             }
     }
 

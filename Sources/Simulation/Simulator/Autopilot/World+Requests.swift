@@ -111,7 +111,7 @@ extension World {
 extension ClusterCommand {
     /// The job of a step of the planner; nil for any other entry.
     var step: Job? {
-        guard case .createJob(let job) = action, job.createdBy == Job.autopilot else { return nil }
+        guard case .createJob(let job) = action, job.isCreated(by: .autopilot) else { return nil }
         return job
     }
 }

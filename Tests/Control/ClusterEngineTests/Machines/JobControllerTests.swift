@@ -49,7 +49,7 @@ struct JobControllerTests {
         }
         var state = state
         #expect(
-            steps(in: state) == [.setPhase("waiting for node \(joined.short) to start serving")])
+            steps(in: state) == [.setPhase(.waitingToServe(joined))])
         _ = state.apply(.arriveNode(joined, nonce: 1), at: 3)
         #expect(steps(in: state) == [.replicate(joined, shard)])
         var serving = state
@@ -60,7 +60,7 @@ struct JobControllerTests {
             return
         }
         _ = state.apply(.replicate(joined, shard, expecting: nil), at: 4)
-        #expect(steps(in: state) == [.setPhase("copying")])
+        #expect(steps(in: state) == [.setPhase(.copying)])
         #expect(state.refusal(ofAttaching: joined, to: ownShard) != nil)
     }
 
@@ -72,18 +72,18 @@ struct JobControllerTests {
         let first = controller.nextSteps(for: job, in: view(), at: start)
         #expect(
             first
-                == [.setPhase("joining 1 of 1 nodes"), .meet(target, position: 0)])
+                == [.setPhase(.joining(1, of: 1)), .meet(target, position: 0)])
         let second = controller.nextSteps(for: job, in: view(), at: start)
         #expect(
             second
-                == [.setPhase("joining 1 of 1 nodes")], "one meeting is enough")
+                == [.setPhase(.joining(1, of: 1))], "one meeting is enough")
         controller.meetingEnded(of: job.id, target: 0, .success(joined))
         let gathered = controller.takeUp(job, own: own, at: start)
         #expect(gathered == [joined])
         let waiting = controller.nextSteps(for: job, in: view(lagging: joined), at: start)
         #expect(
             waiting
-                == [.setPhase("waiting for node \(joined.short) to start serving")])
+                == [.setPhase(.waitingToServe(joined))])
         let last = controller.nextSteps(for: job, in: view(), at: start)
         #expect(last == [.end(.succeeded)])
     }
@@ -102,7 +102,7 @@ struct JobControllerTests {
         let steps = controller.nextSteps(for: job, in: view(), at: start)
         #expect(
             steps
-                == [.setPhase("assigning slots"), .assign(assignments)])
+                == [.setPhase(.assigningSlots), .assign(assignments)])
     }
 
     @Test(arguments: [true, false])

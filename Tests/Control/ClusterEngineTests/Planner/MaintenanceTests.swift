@@ -368,7 +368,7 @@ import Testing
         cluster.serve()
         let request = FailoverRequest(shard: cluster.shard(of: 0).id, mode: .graceful)
         #expect(cluster.start(.failover(request)) == .refused(.conflictingJob(id)))
-        cluster.start(.failover(request), by: Job.shutdownPrefix + "0")
+        cluster.start(.failover(request), by: "shutdown:0")
         #expect(cluster.state.runningFailover(of: request.shard) != nil)
     }
 

@@ -216,7 +216,8 @@ struct PlannedCluster {
         guard let due else { return false }
         let before = servingShards.map { (id: $0.id, copyCount: copyCount(of: $0)) }
         let onOneHost = Impact(in: view).shardsOnOneHost
-        let outcome = start(due.job, by: Job.autopilot, for: .step(due.goal, reason: due.reason))
+        let outcome = start(
+            due.job, by: Job.Creator.autopilot.text, for: .step(due.goal, reason: due.reason))
         taken.append(due)
         guard case .job = outcome else {
             Issue.record("the log answers \(outcome) after \(history)")

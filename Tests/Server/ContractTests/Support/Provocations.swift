@@ -261,7 +261,7 @@ struct Provocation {
         let change = MemberChange(.remove, nodes[3], shard: shards[0], remaining: others)
         let job = Job(
             id: Exchanges.job, kind: .membership(change), createdAt: StubCluster.created,
-            createdBy: Job.autopilot)
+            createdBy: Job.Creator.autopilot.text)
         cluster.apply(.createJob(job))
         return "node:\(nodes[3])"
     }
