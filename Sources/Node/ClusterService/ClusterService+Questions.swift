@@ -154,7 +154,7 @@ extension ClusterService {
         }
     }
 
-    func answer(_ question: NodeQuestion) async throws(ClusterError) -> NodeAnswer {
+    private func answer(_ question: NodeQuestion) async throws(ClusterError) -> NodeAnswer {
         let responder = try published.responder
         let source = responder.usage
         switch question {
@@ -192,23 +192,26 @@ extension ClusterService {
         }
     }
 
-    /// Wraps `source` so that the usage also has the number of keys, which `source` does not fill
-    /// in.
-    func countingKeys(_ source: @escaping NodeUsage.Source) -> NodeUsage.Source {
-        return { [keys] in
-            var usage = source()
-            usage.keyCount = keys.totalKeyCount
-            return usage
-        }
-    }
-
     private func ownUsage(from source: @escaping NodeUsage.Source) throws(ClusterError) -> NodeUsage
     {
-        guard var usage = keys.unlessStalled(countingKeys(source)) else { throw .slowCommand }
+        let read = keys.countingKeys(source)
+        guard var usage = keys.unlessStalled(read) else { throw .slowCommand }
         let view = localReading.view
         if let id = view.selfNode?.shard, let (shard, status) = try? replication(of: id, in: view) {
             usage.replicas = shard.replicas.map { LinkedReplica($0, seenBy: status) }
         }
         return usage
+    }
+}
+
+extension SlotKeys {
+    /// Wraps `source` so that the usage also has the number of keys, which `source` does not fill
+    /// in.
+    func countingKeys(_ source: @escaping NodeUsage.Source) -> NodeUsage.Source {
+        return {
+            var usage = source()
+            usage.keyCount = self.totalKeyCount
+            return usage
+        }
     }
 }

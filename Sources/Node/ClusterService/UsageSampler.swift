@@ -21,7 +21,7 @@ package struct UsageSampler: Sendable {
     /// of zeros or repeated values. Each sample has its own time, so rates across a gap are right.
     package func sample() async {
         guard let responder = try? service.published.responder else { return }
-        let read = service.countingKeys(responder.usage)
+        let read = service.keys.countingKeys(responder.usage)
         guard let usage = try? await service.withKeys(isShort: true, read) else { return }
         responder.history.append(usage, at: service.now())
     }

@@ -161,7 +161,7 @@ struct ArchiveJobWorker {
         _ share: ArchiveShare, of job: ArchiveJob, in history: History, _ state: ClusterState,
         to archive: NodeArchive
     ) async throws(ArchiveError) {
-        try await service.confirmLocation(of: state)
+        try await archive.confirmLocation(of: state)
         var part = BackupPart(service.control.randomNumber(), in: history)
         part.half = share.half
         part.revision = share.openRevision ?? state.revision

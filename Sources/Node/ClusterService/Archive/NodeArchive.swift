@@ -148,6 +148,22 @@ package final class NodeArchive: Sendable {
         self.settings = settings
         self.executor = executor
     }
+
+    /// Checks that this node's location has the last manifest, so that the node never writes to
+    /// another location than the leader's.
+    func confirmLocation(of state: ClusterState) async throws(ArchiveError) {
+        let number = state.archive.summary.manifest
+        guard number > 0, state.archive.trouble?.kind != .diverged else {
+            throw .interrupted("the leader has not initialized the archive yet")
+        }
+        do throws(ArchiveError) {
+            let name = ArchiveNames(of: state.id).manifest(number)
+            _ = try await ObjectReader(name, in: location).read(upTo: 1)
+        } catch {
+            guard case .missing = error else { throw .unavailable("\(error)") }
+            throw .unavailable("\(error); all nodes need the same directory or bucket")
+        }
+    }
 }
 
 extension ClusterService {
@@ -182,22 +198,5 @@ extension ClusterService {
 
     func end(_ job: ArchiveJob, _ status: Job.Status) async throws(ArchiveError) {
         try await commitForArchive(.endJob(job.id, status, at: wallMilliseconds()))
-    }
-
-    /// Checks that this node's location has the last manifest, so that the node never writes to
-    /// another location than the leader's.
-    func confirmLocation(of state: ClusterState) async throws(ArchiveError) {
-        let number = state.archive.summary.manifest
-        guard number > 0, state.archive.trouble?.kind != .diverged else {
-            throw .interrupted("the leader has not initialized the archive yet")
-        }
-        let location = try requireArchive().location
-        do throws(ArchiveError) {
-            let name = ArchiveNames(of: state.id).manifest(number)
-            _ = try await ObjectReader(name, in: location).read(upTo: 1)
-        } catch {
-            guard case .missing = error else { throw .unavailable("\(error)") }
-            throw .unavailable("\(error); all nodes need the same directory or bucket")
-        }
     }
 }

@@ -28,7 +28,7 @@ struct SegmentUploader {
             if let shard = view.ledShard, view.state.archivesStreams {
                 do throws(ArchiveError) {
                     if confirmedUntil <= service.now() {
-                        try await service.confirmLocation(of: view.state)
+                        try await archive.confirmLocation(of: view.state)
                         confirmedUntil = service.deadline(
                             archive.settings.interval * Self.confirmationDistance)
                     }

@@ -83,7 +83,7 @@ package struct Autopilot: Sendable {
             ClusterSpec.Goal.allCases.contains(where: { view.state.isAutomatic($0, by: spec) })
                 || service.published.plans.needsRefresh(in: view, at: service.now())
         else { return false }
-        var readings = service.sampledReadings(for: spec, in: view)
+        var readings = service.published.load.readings(for: spec, in: view, at: service.now())
         // Discard the nodes' answers if a maintenance window has ended since the query, because a
         // node may have been stopped in that window after it answered.
         if view.state.hasEndedMaintenance(after: survey?.index ?? .max) { survey = nil }

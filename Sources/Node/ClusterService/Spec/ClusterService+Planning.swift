@@ -13,7 +13,7 @@ extension ClusterService {
     /// The plan for a spec, which need not be the cluster's. The nodes are asked for their memory
     /// only if the plan may depend on it.
     package func plan(for spec: ClusterSpec, in view: ClusterView) async -> ClusterPlan {
-        let sampled = sampledReadings(for: spec, in: view)
+        let sampled = published.load.readings(for: spec, in: view, at: now())
         let draft = ClusterPlan(for: spec, in: view, readings: sampled, at: now())
         let isShort =
             published.plans.leaderPlan(in: view, at: now())?.goalsShortOfMemory.isEmpty == false
@@ -31,16 +31,6 @@ extension ClusterService {
         readings.memory = await memory(of: view.state.nodes.map(\.id), in: view)
         if draft.needsSlotBytes { readings.slotBytes = try? await weighSlots(.memory) }
         return readings
-    }
-
-    /// Returns the leader's recent measurements of load and memory use. They are empty if this node
-    /// has not been measuring the load in the way that `spec` asks for.
-    func sampledReadings(for spec: ClusterSpec, in view: ClusterView) -> PlannerReadings {
-        guard var samples = published.load.samples(for: spec, in: view) else {
-            return PlannerReadings()
-        }
-        samples.window.fill(&samples.readings, at: now())
-        return samples.readings
     }
 
     /// Adds the hottest keys of each hot slot. Only admins may see the names of keys, so the result

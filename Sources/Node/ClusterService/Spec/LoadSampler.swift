@@ -26,6 +26,14 @@ final class LoadMonitor: Sendable {
         return samples
     }
 
+    /// Returns the load of the last window, and the memory use at the last sample. The readings are
+    /// empty on a node that does not sample the load for such a spec.
+    func readings(for spec: ClusterSpec, in view: ClusterView, at now: Instant) -> PlannerReadings {
+        guard var stored = samples(for: spec, in: view) else { return PlannerReadings() }
+        stored.window.fill(&stored.readings, at: now)
+        return stored.readings
+    }
+
     func store(_ samples: Samples?) { state.withLock { $0 = samples } }
 }
 
