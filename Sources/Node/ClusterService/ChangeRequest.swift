@@ -129,7 +129,7 @@ extension ClusterService {
     private static func planWithRisk(
         _ command: ClusterCommand, as step: ChangePlan.Step, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(command, as: step, in: view)
+        var plan = try ChangePlan(applying: command, as: step, in: view)
         plan.addRisk(of: .apply(command), in: view)
         return plan
     }
@@ -141,7 +141,7 @@ extension ClusterService {
         // A dry run must not show a change that the caller may not make.
         let settings = view.state.settings
         if change.changed(settings) != settings { try authorize(change.requiredRole) }
-        var plan = try Self.plan(command, as: .configure(view.state.id), in: view)
+        var plan = try ChangePlan(applying: command, as: .configure(view.state.id), in: view)
         var memory: [NodeID: NodeMemory] = [:]
         let names = NodeMemory.Limit.parameters
         if change.parameters.keys.contains(where: [names.byteCount, names.policy].contains) {

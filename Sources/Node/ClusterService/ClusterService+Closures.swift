@@ -17,7 +17,7 @@ extension ClusterService {
         let change = ClosureChange(.reopen(slots, seen: state.revision))
         let command = ClusterCommand.changeClosure(change)
         return PlannedChange { view throws(ClusterError) in
-            var plan = try Self.plan(command, in: view)
+            var plan = try ChangePlan(checking: command, in: view)
             for closure in view.state.closures(of: slots) {
                 let opened = closure.slots.intersection(slots)
                 plan.steps.append(.reopenSlots(opened.ranges, of: closure.id))

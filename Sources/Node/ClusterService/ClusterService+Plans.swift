@@ -230,7 +230,7 @@ extension ClusterService {
     package static func planRemoval(
         of id: NodeID, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(.removeNode(id), in: view)
+        var plan = try ChangePlan(checking: .removeNode(id), in: view)
         if view.state.nodes[id] != nil || view.state.tombstones[id]?.mayReturn == true {
             plan.steps = [.removeNode(id)]
         }
@@ -250,7 +250,7 @@ extension ClusterService {
     package static func planAssignment(
         _ assignments: [SlotAssignment], leaving left: [LeftBehind] = [], in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(.assignSlots(assignments), in: view)
+        var plan = try ChangePlan(checking: .assignSlots(assignments), in: view)
         for assignment in assignments {
             let new = assignment.slots.subtracting(view.state.slots.slots(of: assignment.shard))
             if new.isEmpty {
@@ -273,7 +273,7 @@ extension ClusterService {
         of slots: SlotSet, from shard: ShardID?, leaving left: [LeftBehind] = [],
         in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(.unassignSlots(slots, from: shard), in: view)
+        var plan = try ChangePlan(checking: .unassignSlots(slots, from: shard), in: view)
         for owner in view.state.shards where shard == nil || shard == owner.id {
             let taken = view.state.slots.slots(of: owner.id).intersection(slots)
             if !taken.isEmpty { plan.steps.append(.unassignSlots(taken.ranges, from: owner.id)) }
@@ -291,35 +291,31 @@ extension ClusterService {
         let job = Job(
             id: JobID(high: 0, low: 0), kind: kind, createdAt: 0, createdBy: "",
             idempotencyKey: idempotencyKey)
-        return try plan(.createJob(job), in: view)
-    }
-
-    /// Returns the plan of a command. It lists `step`, unless the command would change nothing.
-    static func plan(
-        _ command: ClusterCommand, as step: ChangePlan.Step, in view: ClusterView
-    ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(command, in: view)
-        var state = view.state
-        let outcome = state.apply(command, at: view.reportedIndex + 1)
-        if outcome == .changed { plan.steps = [step] }
-        return plan
-    }
-
-    /// A plan without steps that shows whether the command would be accepted in this view.
-    static func plan(
-        _ command: ClusterCommand, in view: ClusterView
-    ) throws(ClusterError) -> ChangePlan {
-        var state = view.state
-        var plan = ChangePlan(revision: state.revision)
-        if case .refused(let error) = state.apply(command, at: view.reportedIndex + 1) {
-            guard error.isInTheWay else { throw error }
-            plan.blockers = [error]
-        }
-        return plan
+        return try ChangePlan(checking: .createJob(job), in: view)
     }
 }
 
 extension ChangePlan {
+    /// A plan without steps that shows whether the command would be accepted in this view.
+    init(checking command: ClusterCommand, in view: ClusterView) throws(ClusterError) {
+        var state = view.state
+        self.init(revision: state.revision)
+        if case .refused(let error) = state.apply(command, at: view.reportedIndex + 1) {
+            guard error.isInTheWay else { throw error }
+            blockers = [error]
+        }
+    }
+
+    /// The plan of a command. It lists `step`, unless the command would change nothing.
+    init(
+        applying command: ClusterCommand, as step: Step, in view: ClusterView
+    ) throws(ClusterError) {
+        try self.init(checking: command, in: view)
+        var state = view.state
+        let outcome = state.apply(command, at: view.reportedIndex + 1)
+        if outcome == .changed { steps = [step] }
+    }
+
     /// Adds the step that stores the cluster's initial spec, if the bootstrap writes one.
     fileprivate mutating func addSpec(of manifest: BootstrapManifest, in state: ClusterState) {
         guard manifest.writesSpec,

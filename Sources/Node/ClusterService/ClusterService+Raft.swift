@@ -96,7 +96,7 @@ extension ClusterService {
     package static func planVoting(
         of node: NodeID, to preference: VotingPreference, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(.preferVoting(node, preference), in: view)
+        var plan = try ChangePlan(checking: .preferVoting(node, preference), in: view)
         guard let current = view.state.nodes[node] else { throw .unknownNode(node) }
         if current.voting != preference { plan.steps = [.setVoting(node)] }
         plan.addRisk(of: .apply(.preferVoting(node, preference)), in: view)

@@ -13,7 +13,9 @@ extension ClusterService {
         let view = view
         let shard = try Self.shard(ledBy: primary, in: view.state)
         let command = ClusterCommand.replicate(node, shard, expecting: nil)
-        if let refusal = try Self.plan(command, in: view).blockers.first { throw refusal }
+        if let refusal = try ChangePlan(checking: command, in: view).blockers.first {
+            throw refusal
+        }
         try await commit(command, taking: node) { view throws(ClusterError) in
             try Self.planReplication(of: node, from: primary, in: view)
         }
@@ -29,7 +31,7 @@ extension ClusterService {
     ) throws(ClusterError) -> ChangePlan {
         let shard = try shard(ledBy: primary, in: view.state)
         let command = ClusterCommand.replicate(node, shard, expecting: nil)
-        var plan = try plan(command, in: view)
+        var plan = try ChangePlan(checking: command, in: view)
         guard view.state.nodes[node]?.shard != shard else { return plan }
         plan.steps = [.replicate(node, shard)]
         plan.addRisk(ofDissolvingShardOf: node, in: view.state)

@@ -54,23 +54,23 @@ extension ClusterService {
             try context?.checkKey(for: command)
             // A dry run must not show a change that the caller may not make.
             try authorize(command.requiredRole)
-            return try Self.plan(entry: command, as: summary, in: view)
+            return try ChangePlan(entry: command, as: summary, in: view)
         } commit: { () throws(ClusterError) in
             try await commit(command, as: summary)
         }
     }
-
-    /// The plan of a command for which `ChangePlan.Step` has no specific case. The command is shown
-    /// as one generic step with its summary.
-    static func plan(
-        entry command: ClusterCommand, as summary: ChangeSummary? = nil, in view: ClusterView
-    ) throws(ClusterError) -> ChangePlan {
-        try plan(
-            command, as: .change(summary ?? ChangeSummary(command, in: view.state.id)), in: view)
-    }
 }
 
 extension ChangePlan {
+    /// The plan of a command for which `ChangePlan.Step` has no specific case. The command is shown
+    /// as one generic step with its summary.
+    init(
+        entry command: ClusterCommand, as summary: ChangeSummary? = nil, in view: ClusterView
+    ) throws(ClusterError) {
+        let step = Step.change(summary ?? ChangeSummary(command, in: view.state.id))
+        try self.init(applying: command, as: step, in: view)
+    }
+
     /// The plan of a change that does not go through the Raft log.
     init(of summary: ChangeSummary, in view: ClusterView) {
         self.init(steps: [.change(summary)], revision: view.state.revision)

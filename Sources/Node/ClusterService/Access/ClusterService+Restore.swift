@@ -34,7 +34,7 @@ extension ClusterService {
             return .refused(error, in: view.state)
         }
         return PlannedChange { view throws(ClusterError) in
-            var plan = try Self.plan(entry: command, in: view)
+            var plan = try ChangePlan(entry: command, in: view)
             plan.warnings = warnings + view.state.access.warnings(replacingBy: users, tokens)
             plan.warnings += view.state.access.warnings(creating: users, tokens)
             return plan

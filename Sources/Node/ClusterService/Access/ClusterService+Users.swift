@@ -76,7 +76,7 @@ extension ClusterService {
         try requireClusterSecret()
         let command = ClusterCommand.changeAccess(.setUsers(withDefault([user], in: state)))
         return PlannedChange { view throws(ClusterError) in
-            var plan = try Self.plan(entry: command, in: view)
+            var plan = try ChangePlan(entry: command, in: view)
             if known?.hasSameRules(as: user) != true { plan.warnings += user.warnings }
             if user.isOpen, known?.isOpen != true || user.hasHigherRole(than: known) {
                 plan.warnings.append(.userIsOpen(name, role: user.role))

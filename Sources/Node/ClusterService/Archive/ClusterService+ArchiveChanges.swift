@@ -180,7 +180,7 @@ extension ClusterService {
             return .refused(refusal, in: view.state)
         }
         return reviewed { view throws(ClusterError) in
-            var plan = try Self.plan(entry: command, in: view)
+            var plan = try ChangePlan(entry: command, in: view)
             if let risk { plan.add(risk) }
             return plan
         } commit: { () throws(ClusterError) in
@@ -234,7 +234,7 @@ extension ClusterService {
             return .refused(.archiveUnavailable(message), in: view.state)
         }
         return PlannedChange { view throws(ClusterError) in
-            var plan = try Self.plan(entry: .archive(.reset), in: view)
+            var plan = try ChangePlan(entry: .archive(.reset), in: view)
             if await lacksManifests(of: view.state) {
                 let message = """
                     this cluster's backups were not found at the archive location; if the volume \

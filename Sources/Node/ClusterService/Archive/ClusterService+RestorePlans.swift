@@ -152,7 +152,9 @@ extension ClusterService {
         let (saved, wasClosed) = try await savedState(of: request.reading)
         if request.takesSettings {
             let change = SettingsChange(restoring: saved.settings)
-            plan.add(try Self.plan(.configure(change), as: .configure(view.state.id), in: view))
+            plan.add(
+                try ChangePlan(
+                    applying: .configure(change), as: .configure(view.state.id), in: view))
             plan.addRisk(of: .apply(.configure(change)), in: view, memory: memory)
             settings = change.changed(settings)
         }

@@ -94,7 +94,7 @@ extension ClusterService {
     ) -> PlannedChange<AccessOutcome> {
         PlannedChange { view throws(ClusterError) in
             try context?.checkKey(for: .changeFunctions(change))
-            var plan = try Self.plan(entry: .changeFunctions(change), in: view)
+            var plan = try ChangePlan(entry: .changeFunctions(change), in: view)
             plan.warnings += warnings
             return plan
         } commit: { () throws(ClusterError) in

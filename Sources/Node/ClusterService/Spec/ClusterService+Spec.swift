@@ -49,7 +49,7 @@ extension ClusterService {
         specifying requested: ClusterSpec, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         let spec = withAcceptedRisk(requested, in: view.state)
-        var change = try Self.plan(entry: .automate(.specify(spec)), in: view)
+        var change = try ChangePlan(entry: .automate(.specify(spec)), in: view)
         if spec.replicasPerShard == 0, spec.shapeMode != .off, view.state.settings.requiresReplicas
         {
             change.warnings.append(.keepsOneReplica)
