@@ -135,39 +135,6 @@ extension ClusterService {
         else { return [] }
         return moves.filter { $0.job == job }
     }
-
-    /// Returns the moves needed to give each shard the slots that are listed for it.
-    static func moves(
-        of slots: [ShardID: SlotSet], in state: ClusterState
-    ) throws(ClusterError) -> MigrationPlan {
-        var all: [SlotMove] = []
-        for (target, slots) in slots.sorted(by: { $0.key < $1.key }) {
-            all += try moves(of: slots, from: nil, to: target, in: state).moves
-        }
-        return MigrationPlan(all)
-    }
-
-    /// The moves that bring the slots to one shard.
-    ///
-    /// - Parameter source: If given, the slots must be of this shard, or at the target already.
-    package static func moves(
-        of slots: SlotSet, from source: ShardID?, to target: ShardID, in state: ClusterState
-    ) throws(ClusterError) -> MigrationPlan {
-        for shard in [source, target].compactMap(\.self) where state.shards[shard] == nil {
-            throw .unknownShard(shard)
-        }
-        if let slot = slots.intersection(state.slots.unassigned).ranges.first?.start {
-            throw .slotUnassigned(slot)
-        }
-        let moves = state.shards.filter { $0.id != target }.map {
-            SlotMove(state.slots.slots(of: $0.id).intersection(slots), from: $0.id, to: target)
-        }
-        if let source, let other = moves.first(where: { $0.source != source && !$0.slots.isEmpty })
-        {
-            throw .slotBusy(other.slots.ranges[0].start, owner: other.source)
-        }
-        return MigrationPlan(moves.filter { !$0.slots.isEmpty })
-    }
 }
 
 extension ClusterService {
@@ -187,7 +154,7 @@ extension ClusterService {
         let job: Job
         do throws(ClusterError) {
             job = try await startMigration(
-                Self.moves(of: rest, from: nil, to: target, in: state), createdBy: author,
+                MigrationPlan(bringing: rest, from: nil, to: target, in: state), createdBy: author,
                 idempotencyKey: nil)
         } catch {
             guard await areComing(rest, to: target, despite: error) else { throw error }
@@ -309,6 +276,39 @@ package struct MigrationProgress: Hashable, Sendable {
 }
 
 extension MigrationPlan {
+    /// The moves needed to give each shard the slots that are listed for it.
+    init(
+        giving slots: [ShardID: SlotSet], in state: ClusterState
+    ) throws(ClusterError) {
+        var all: [SlotMove] = []
+        for (target, slots) in slots.sorted(by: { $0.key < $1.key }) {
+            all += try MigrationPlan(bringing: slots, from: nil, to: target, in: state).moves
+        }
+        self.init(all)
+    }
+
+    /// The moves that bring the slots to one shard.
+    ///
+    /// - Parameter source: If given, the slots must be of this shard, or at the target already.
+    package init(
+        bringing slots: SlotSet, from source: ShardID?, to target: ShardID, in state: ClusterState
+    ) throws(ClusterError) {
+        for shard in [source, target].compactMap(\.self) where state.shards[shard] == nil {
+            throw .unknownShard(shard)
+        }
+        if let slot = slots.intersection(state.slots.unassigned).ranges.first?.start {
+            throw .slotUnassigned(slot)
+        }
+        let moves = state.shards.filter { $0.id != target }.map {
+            SlotMove(state.slots.slots(of: $0.id).intersection(slots), from: $0.id, to: target)
+        }
+        if let source, let other = moves.first(where: { $0.source != source && !$0.slots.isEmpty })
+        {
+            throw .slotBusy(other.slots.ranges[0].start, owner: other.source)
+        }
+        self.init(moves.filter { !$0.slots.isEmpty })
+    }
+
     /// Returns a copy of the plan that also requires these shards to end up without slots.
     func draining(_ shards: Set<ShardID>) -> MigrationPlan {
         var plan = self

@@ -89,7 +89,7 @@ extension ClusterService {
         var warnings: [ChangePlan.Warning] = []
         switch request.goal {
         case .move(let slots, let source, let target):
-            plan = try Self.moves(of: slots, from: source, to: target, in: view.state)
+            plan = try MigrationPlan(bringing: slots, from: source, to: target, in: view.state)
         case .balance(let weights, let measure, let excluded, let tolerance):
             var load: SlotWeights?
             if let measure { load = try await weighSlots(measure) }
@@ -101,7 +101,7 @@ extension ClusterService {
             warnings += view.state.projected(after: plan).overloads(
                 by: load, weights: weights, leaving: excluded.union(untouched), tolerance: tolerance
             ).map { .uneven($0.clause(of: measure)) }
-        case .reviewed(let slots, _): plan = try Self.moves(of: slots, in: view.state)
+        case .reviewed(let slots, _): plan = try MigrationPlan(giving: slots, in: view.state)
         }
         if let change = request.options { plan.options = change.changed(plan.options) }
         return (plan, warnings)

@@ -321,8 +321,8 @@ extension World {
             }
             let state = api.service.view.state
             guard let target = state.nodes[id]?.shard,
-                var plan = try? ClusterService.moves(
-                    of: SlotSet([range]), from: nil, to: target, in: state)
+                var plan = try? MigrationPlan(
+                    bringing: SlotSet([range]), from: nil, to: target, in: state)
             else { return }
             if plan.moves.isEmpty {
                 // The slots are there. The operator spreads the keys instead.
