@@ -108,7 +108,7 @@ extension ClusterService {
     }
 
     /// Asks the leader for its catalog with the latest results of its integrity checks; nil if the
-    /// last manifest already has them all.
+    /// last manifest already has them all, or if no leader answers.
     private func catalogWithUnrecordedDamage() async -> Catalog? {
         let view = view
         guard let leader = view.leader?.id else { return nil }
