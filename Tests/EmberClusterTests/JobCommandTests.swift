@@ -46,6 +46,22 @@ import Testing
         #expect(journal.state.revision == revision, "jobs are not topology")
     }
 
+    /// The log keeps these texts, and later versions decide by them.
+    @Test func `the texts of phases and creators are those of the first release`() {
+        let phases: [Job.Phase] = [.copying, .ready, .moving, .fencing, Job.Phase(.cuttingOver)]
+        #expect(phases.map(\.rawValue) == ["copying", "ready", "moving", "fencing", "cutting over"])
+        #expect(Job.Phase(.cuttingOver).description == "cutting_over")
+        let creators: KeyValuePairs<Job.Creator, String> = [
+            .client(.rest, user: User.defaultName, address: "10.0.0.9"): "rest:10.0.0.9",
+            .client(.resp, user: "ann", address: "10.0.0.9"): "resp:ann@10.0.0.9",
+            .autopilot: "autopilot",
+            .shutdown(node(1)): "shutdown:\(node(1))",
+            .fullDisk(node(1)): "disk-full:\(node(1))",
+            .shardRecovery(id(1)): "shard-recovery:\(id(1))",
+        ]
+        for (creator, text) in creators { #expect(creator.text == text) }
+    }
+
     @Test func `jobs that nobody made are unknown`() {
         var journal = Journal(nodes: 1)
         journal.expectRefusal(

@@ -169,6 +169,16 @@ import WireCodec
         #expect(!world.nodes[2].replicator.hasPrimaryLostKeys)
     }
 
+    /// A replica recognises the refusal by its text, also during an upgrade.
+    @Test func `a primary that has lost keys says so in the words of the first release`() {
+        let text = """
+            the primary has lost keys that this replica still has; to keep them, promote the \
+            replica with an unsafe failover; to discard them, stop the replica, move the 'keys' \
+            directory out of its data directory, and restart it
+            """
+        #expect(LinkEnd.primaryLostKeys.farewell == text)
+    }
+
     @Test func `a part of a copy is not served without a disk either`() {
         let world = ShardWorld(nodes: 2)
         let value = String(repeating: "v", count: 1_000)
