@@ -38,8 +38,8 @@ struct ArchiveAudit {
                 .restoredKeysWrong, "\(time) is in the window \(catalog.window), and is not found")
         }
         let sources = watched.indices.flatMap { halves(of: $0, at: reading.cuts) }
-        // The manual promises that "recovery of keys is accurate to about 100 ms". Once a slot has
-        // left a shard, every later mark of that shard restores the same keys of the slot.
+        // The manual promises that "times are accurate to about 100 ms". Once a slot has left a
+        // shard, every later mark of that shard restores the same keys of the slot.
         let owners = sources.filter { $0.cut.mark.revision < $0.leaving }.map(\.cut.shard)
         // The manual: "If all clocks were ahead for a long time, a restore may return older data
         // than you requested".

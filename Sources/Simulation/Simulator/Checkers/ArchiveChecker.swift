@@ -9,8 +9,8 @@ import ShardReplication
 
 /// Compares the archive with what the stores really held (see "The archive" in
 /// KeyArchive/DESIGN.md). It reads the location every second, and at the end of the faults. The
-/// manual says that "damage deletes nothing", so these audits put the damaged objects back, and
-/// excuse nothing. The last audit leaves them damaged.
+/// manual says that "damage to one object deletes nothing else", so these audits put the damaged
+/// objects back, and excuse nothing. The last audit leaves them damaged.
 ///
 /// - A time of the window restores each slot as its owner had it at its mark. A slot that has left
 ///   is as it was last, and an open slot has both halves.

@@ -55,8 +55,8 @@ final class GossipRuleChecker: Checker {
         forgetRemoved(at: node)
     }
 
-    /// Gossip forgets a removed member without an event. One that rejoins begins as alive: "A
-    /// removed member that comes back joins as a spare" (`autopilot.md`).
+    /// Gossip forgets a removed member without an event. One that rejoins begins as alive, because
+    /// it "joins as a spare" (`autopilot.md`).
     private func forgetRemoved(at node: SimNode) {
         guard let accused = beliefs[node.index]?.keys else { return }
         for id in accused where node.process?.published.view.state.nodes[id] == nil {
@@ -98,9 +98,8 @@ final class GossipRuleChecker: Checker {
 
     /// A node that was stopped notices it before anything runs out.
     private func checkAwakening(of node: SimNode, in world: World) {
-        // While a new process checks for a clone, gossip does not run.
-        // Nor does it on a node outside the cluster. The manual: "A removed member that comes back
-        // joins as a spare".
+        // Gossip does not run while a new process checks for a clone, or on a removed node that has
+        // not joined again yet.
         guard let process = node.process, case let summary = process.summary,
             !summary.isSilent, summary.nodeCount > 1,
             !summary.hasTombstones

@@ -42,8 +42,8 @@ extension KeyChecker {
     /// The offsets are those of the former primary's part of the stream.
     func judge(_ failover: Failover, ofWritesFrom start: UInt64, to end: UInt64, in world: World) {
         let isRestarted = hasRestarted(failover, in: world)
-        // The manual: "With `sync`, `lost_bytes` is 0 if the new primary has every acknowledged
-        // write; a primary that died may have executed more". ``KeptWriteChecker`` checks the
+        // The manual: with `sync`, `lost_bytes` "is 0 if the new primary has every acknowledged
+        // write". A primary that died may have executed more. ``KeptWriteChecker`` checks the
         // acknowledged ones.
         let mayHaveMore =
             isRestarted && world.storage.hasPromises && failover.account.lostBytes == 0

@@ -32,8 +32,8 @@ final class MaintenanceChecker: Checker {
         let wallTime: Int64
     }
 
-    /// The manual: "Just before granting a window, the leader contacts each node that it relies
-    /// on". It asks for links and then for processes, and waits up to a second for each. In
+    /// The manual: "Just before granting a window, the leader contacts each node that must keep
+    /// running". It asks for links and then for processes, and waits up to a second for each. In
     /// nanoseconds.
     private static let answerAgeLimit: Int64 = 2_500_000_000
     /// No clock of the simulator is faster than this, in percent of the true one.

@@ -5,8 +5,8 @@ import WireCodec
 
 /// A node that has sealed itself for another cluster serves nobody until it is admitted. A member
 /// that hears from a node that is removed for good notifies it, and ignores its message.
-/// `autopilot.md` exempts those that the planner removes: "A removed member that comes back joins
-/// as a spare".
+/// `autopilot.md` exempts those that the planner removes: if such a node "comes back, it joins as a
+/// spare".
 final class MembershipChecker: Checker {
     /// The senders that a node must notify, in this step, that they were removed.
     private var outcasts: [Int: PeerIdentity] = [:]

@@ -135,8 +135,9 @@ final class WindowChecker: Checker, @unchecked Sendable {
         // The manual: "A shard restarted without its keys. This gap is short".
         guard next.runs(since: last, withOrigin: .empty).isEmpty else { return }
         if causes.closesStreams(next) || causes.lacksEndOfFormerOwner { return }
-        // The manual: if all nodes of a shard are lost, "the window ends at the last write that
-        // this shard has archived. A new window begins when all its slots have a new owner."
+        // The manual: if all nodes of a shard are lost, "the restorable window ends at the last
+        // write that this shard has archived. A new window begins when all its slots have a new
+        // owner."
         if let lost = world.storage.archive?.lostShard?.id, !causes.owners.contains(lost),
             last.streams[lost]?.head != nil
         {

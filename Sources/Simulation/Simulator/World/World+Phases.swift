@@ -353,8 +353,8 @@ extension World {
         }
         expectService(within: 15_000_000_000)
         guard let after = reference?.state else { return }
-        // The manual: `clock_skew` means that "the clock of a node is more than a second away from
-        // the median of all clocks". The new leader measures again, and that raises the revision.
+        // The manual: `clock_skew` means that "a node's clock differs by more than a second from
+        // the median". The new leader measures again, and that raises the revision.
         var expected = before
         let measurement = AutomationChange.diagnose(
             before.impairments.elements, clocks: after.clockSkews.elements,
