@@ -1,6 +1,7 @@
 extension Job {
     /// Who has started a job. The log and the API have it as the text ``Job/createdBy``, so the
-    /// text of an existing case must not change.
+    /// text of an existing case must not change. A job whose creator is not on record has another
+    /// text, such as `unknown`.
     package enum Creator {
         /// The port on which a client's request has arrived.
         package enum Port: String, CaseIterable {

@@ -20,7 +20,7 @@ extension Job {
 extension Job.Phase {
     /// The job has not begun.
     public static let queued = Self(rawValue: "queued")
-    /// A new replica, a migration or a backup is copying keys.
+    /// A new replica, a migration, a backup, an import or an export is copying keys.
     public static let copying = Self(rawValue: "copying")
     /// A migration has copied its keys, and waits for an operator to allow the cutover.
     public static let ready = Self(rawValue: "ready")

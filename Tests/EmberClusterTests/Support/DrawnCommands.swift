@@ -274,7 +274,7 @@ extension Draw {
         let id = state.jobs.randomElement(using: &generator)?.id ?? JobID(high: 1, low: 99)
         return switch int(0...4) {
         case 4: .updateCopy(id, .count(int(0...9)))
-        case 0: .advanceJob(id, phase: [.copying, .ready][int(0...1)])
+        case 0: .advanceJob(id, phase: Job.Phase(rawValue: "phase \(int(0...1))"))
         case 1: .endJob(id, .running, at: 1)
         case 2: .endJob(id, .succeeded, at: 1)
         default: .endJob(id, .failed(.noLeader), at: 1)

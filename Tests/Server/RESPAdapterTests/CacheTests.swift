@@ -68,6 +68,8 @@ import Testing
             publish(["maxmemory": "5000000", "maxmemory-samples": "8"])
             try await expect("maxmemory-samples", "8", differs: true)
             try await expect("maxmemory", "6000000", differs: true)
+            let message = node.control.published.condition(.parameters)?.message
+            #expect(message == "maxmemory is '6000000' on this node but '5000000' cluster-wide")
             publish(["maxmemory": "7000000"])
             try await expect("maxmemory", "7000000", differs: false)
             try await expect("maxmemory-samples", "5", differs: false)

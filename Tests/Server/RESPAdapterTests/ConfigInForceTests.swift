@@ -150,7 +150,9 @@ import Testing
         set(
             "commandlog-large-reply-max-len", "1", "CONFIG SET commandlog-reply-larger-than 0",
             "PING", "PING", "COMMANDLOG LEN LARGE-REPLY", shows: ":1"),
-        set("script-time-limit", "100", "EVAL \"while true do end\" 0", shows: "-ERR"),
+        set(
+            "script-time-limit", "100", "EVAL \"while true do end\" 0",
+            shows: "-ERR the script was stopped at script-time-limit"),
         set("slowlog-log-slower-than", "0", "ECHO slow", "SLOWLOG GET", shows: "slow\r\n"),
         set(
             "slowlog-max-len", "1", "CONFIG SET slowlog-log-slower-than 0", "PING", "PING",
