@@ -49,7 +49,8 @@ import Testing
     /// The log keeps these texts, and later versions decide by them.
     @Test func `the texts of phases and creators are those of the first release`() {
         let phases: [Job.Phase] = [.copying, .ready, .moving, .fencing, Job.Phase(.cuttingOver)]
-        #expect(phases.map(\.rawValue) == ["copying", "ready", "moving", "fencing", "cutting over"])
+        #expect(
+            phases.map(\.rawValue) == ["copying", "ready", "moving", "fencing", "cutting over"])
         #expect(Job.Phase(.cuttingOver).description == "cutting_over")
         let creators: KeyValuePairs<Job.Creator, String> = [
             .client(.rest, user: User.defaultName, address: "10.0.0.9"): "rest:10.0.0.9",

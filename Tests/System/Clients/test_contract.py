@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shlex
 
 import pytest
@@ -29,9 +30,29 @@ def write_closed_contract(directory):
                 part["required"] = part.get("required", []) + always_sent
         return part
 
+    contract = json.loads(CONTRACT.read_text(), object_hook=close)
+    allow_null_in_requests(contract)
     path = directory / CONTRACT.name
-    path.write_text(json.dumps(json.loads(CONTRACT.read_text(), object_hook=close)))
+    path.write_text(json.dumps(contract))
     return path
+
+
+def allow_null_in_requests(contract):
+    """An optional field may be null, as the contract's introduction says. Its schemas do not,
+    because `nullable` would change the types of generated clients."""
+    def referenced(part):
+        return set(re.findall(r"#/components/schemas/(\w+)", json.dumps(part)))
+
+    pending = referenced([path[method].get("requestBody") for path in contract["paths"].values()
+                          for method in path.keys() & {"post", "put"}])
+    seen = set()
+    while pending:
+        seen.add(name := pending.pop())
+        schema = contract["components"]["schemas"][name]
+        pending |= referenced(schema) - seen
+        fields = schema.get("properties", {})
+        for field in fields.keys() - schema.get("required", []):
+            fields[field] = {"allOf": [fields[field]], "nullable": True}
 
 
 @pytest.mark.program("schemathesis")
