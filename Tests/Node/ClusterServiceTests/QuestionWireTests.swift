@@ -79,4 +79,13 @@ import WireCodec
         control.answerQuestions { _, _ in .failure(.slowScript) }
         #expect(try await service.ask(scan(), of: node(2)) == nil)
     }
+
+    @Test func `an idle time whose nanoseconds would overflow is refused`() {
+        var writer = WireWriter()
+        // The ID and the four texts are absent.
+        for _ in 0..<5 { writer.bool(false) }
+        writer.optionalAmount(AnswerLimit.amount)
+        let bytes = writer.bytes
+        #expect(throws: WireError.self) { try ClientFilter(wireBytes: bytes) }
+    }
 }

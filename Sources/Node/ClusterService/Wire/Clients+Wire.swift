@@ -19,7 +19,9 @@ extension ClientFilter: WireCodable {
         host = try reader.optionalShortText("host")
         name = try reader.optionalShortText("name")
         user = try reader.optionalShortText("user")
-        idleMin = try reader.optionalAmount("idle time").map { .milliseconds($0) }
+        if try reader.bool("has idle time") {
+            idleMin = .milliseconds(try reader.number("idle time", limit: AnswerLimit.milliseconds))
+        }
     }
 }
 

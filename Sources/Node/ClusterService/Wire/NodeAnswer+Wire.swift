@@ -130,10 +130,6 @@ extension NodeMemory.Limit: WireCodable {
 }
 
 extension LinkedReplica: WireCodable {
-    /// The largest accepted duration in milliseconds. A longer one would overflow when it is
-    /// converted to 64-bit nanoseconds.
-    private static var millisecondLimit: Int { Int.max / 1_000_000 }
-
     package func encode(into writer: inout WireWriter) {
         writer.value(node)
         writer.optionalShortText(lastEnd)
@@ -156,8 +152,8 @@ extension LinkedReplica: WireCodable {
         status = ReplicationStatus.Replica(
             node: node, link: link, offset: try reader.counter("offset"),
             lagBytes: try reader.counter("lag bytes"),
-            lag: .milliseconds(try reader.number("lag", limit: Self.millisecondLimit)),
-            silence: .milliseconds(try reader.number("silence", limit: Self.millisecondLimit)))
+            lag: .milliseconds(try reader.number("lag", limit: AnswerLimit.milliseconds)),
+            silence: .milliseconds(try reader.number("silence", limit: AnswerLimit.milliseconds)))
     }
 }
 

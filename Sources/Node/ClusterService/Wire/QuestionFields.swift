@@ -8,6 +8,8 @@ enum AnswerLimit {
     /// The largest count of keys or bytes. A sum over ``ClusterState/nodeLimit`` nodes cannot
     /// overflow.
     static let amount = 1 << 48
+    /// The longest duration in milliseconds. Its nanoseconds still fit into 64 bits.
+    static let milliseconds = Int.max / 1_000_000
     /// The maximum size in bytes of a name, or of a sentence for the operator.
     static let textByteCount = 4 << 10
     /// The maximum number of descriptions of what an import leaves out. That many texts fill half
