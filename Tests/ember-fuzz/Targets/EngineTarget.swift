@@ -23,8 +23,9 @@ enum EngineTarget: FuzzTarget {
         plan.schedule.faults.removeAll { $0.at > plan.faultDuration }
         let world = World(plan: plan, seed: random.next())
         world.runUnderAttack(by: LyingMembers(&random))
-        // A timer that is always due keeps a processor busy for ever.
-        let limit = 2_000 * Int(world.time / 1_000_000_000) * world.nodes.count
+        // A timer that is always due keeps a processor busy for ever. Without lies, a node that
+        // rewrites large databases while its clients retry has up to about 3,000 events a second.
+        let limit = 10_000 * Int(world.time / 1_000_000_000) * world.nodes.count
         guard world.counters.events < limit else {
             throw Flaw(
                 "\(scenario.name): \(world.counters.events) events, no more than \(limit) are due")
