@@ -148,7 +148,12 @@ class Script(Repeater):
         while granted["state"] == "waiting":
             if self.is_stopping:
                 return
-            granted = self.cluster.post("/v1/maintenance_windows?wait=5s", request)
+            try:
+                granted = self.cluster.post("/v1/maintenance_windows?wait=5s", request)
+            except Problem as problem:
+                # A waiting window is cancelled when another script has restarted its nodes.
+                if self.is_hasty or "operation_cancelled" not in str(problem):
+                    raise
         assert (granted["state"], len(granted["node_ids"])) == ("granted", len(nodes))
         path = f"/v1/maintenance_windows/{granted['id']}"
         with contextlib.ExitStack() as held:

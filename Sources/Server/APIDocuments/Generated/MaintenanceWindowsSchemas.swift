@@ -113,7 +113,7 @@ public struct MaintenanceWindowRequestDocument: Codable, Hashable, Sendable {
     /// renewed. Defaults to 15 minutes.
     public var ttl_ms: Int64?
     /// Whether the window ends automatically once all its nodes have restarted and are back in
-    /// sync. Defaults to true.
+    /// sync. A window that still waits is cancelled when its nodes restart. Defaults to true.
     public var end_on_restart: Bool?
 
     /// Creates the document. The server validates the values.
