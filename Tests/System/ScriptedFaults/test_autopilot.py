@@ -253,7 +253,8 @@ def test_copies_that_end_up_on_one_host_are_separated(durability):
             cluster.assert_quiet(REACTION)
             assert "add a spare" in cluster.findings("copies_on_one_host")[0]["remedy"]
             cluster.add_spares("c")
-        cluster.await_shape()
+        # Without a spare, the shards exchange replicas once those have been up for the repair wait.
+        cluster.await_shape(DEFAULT_REPAIR_WAIT + 3 * REACTION)
         assert all(len(set(map(zone_of, members))) == 2 for members in cluster.shards().values())
 
 
