@@ -1,5 +1,5 @@
 extension Job {
-    /// Who has started a job. The log and the API have it as the text ``Job/createdBy``, so the
+    /// The initiator of a job. The log and the API have it as the text ``Job/createdBy``, so the
     /// text of an existing case must not change. A job whose creator is not on record has another
     /// text, such as `unknown`.
     package enum Creator {

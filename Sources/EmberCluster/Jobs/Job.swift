@@ -73,7 +73,7 @@ public struct Job: Identifiable, Hashable, Sendable {
     public let createdAt: Int64
     /// When the job ended, in wall-clock milliseconds since 1970; nil while it runs.
     public var endedAt: Int64?
-    /// Who has started the job, for example `rest:10.0.0.9` for a client, or `autopilot`.
+    /// The job's initiator, for example `rest:10.0.0.9` for a client, or `autopilot`.
     public let createdBy: String
     /// The caller's `Idempotency-Key`, committed with the job that it made.
     public let idempotencyKey: String?
