@@ -124,7 +124,7 @@ private struct NodeProcess {
         let node = "127.0.0.1:\(ports.resp_port)@\(ports.bus_port)"
         let (status, text) = try Tool([
             "curl", "--silent", "--fail-with-body", "--json",
-            #"{"keyspace": "databases", "nodes": ["\#(node)"]}"#,
+            #"{"keyspace": "databases", "addresses": ["\#(node)"]}"#,
             "http://127.0.0.1:\(ports.http_port)/v1/cluster/bootstrap?wait=20s",
         ]).finish()
         guard status == 0 else { throw TestFailure("the node forms no cluster: \(text)") }
