@@ -35,6 +35,9 @@ jobs:
       PART: ${{ matrix.part }}
     steps:
       - uses: actions/checkout@v5
+        with:
+          # The upgrade tests build earlier commits.
+          fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
       - uses: actions/cache@v4
@@ -45,6 +48,13 @@ jobs:
             .build/venv*
           key: ${{ matrix.part }}-${{ hashFiles('Package.swift', 'deploy/*/*.txt', '.ci/*.txt') }}
       - run: .ci/nightly "$PART"
-      - name: Show this part's row of the ledger
+      - name: Show the result
+        if: ${{ !cancelled() && hashFiles('.build/nightly-results.txt') != '' }}
+        run: sed 's/^/    /' .build/nightly-results.txt >>"$GITHUB_STEP_SUMMARY"
+      # release.yml collects these artefacts.
+      - uses: actions/upload-artifact@v5
         if: ${{ !cancelled() }}
-        run: grep -E "^(part|$PART) " .ci/ledger | sed 's/^/    /' >>"$GITHUB_STEP_SUMMARY"
+        with:
+          name: result-${{ matrix.part }}-${{ github.run_attempt }}
+          include-hidden-files: true
+          path: .build/nightly-results.txt

@@ -12,8 +12,36 @@ permissions:
   contents: read
 
 jobs:
-  build:
+  # Collects the results of the nightly runs on this commit, so that deploy/release can report them.
+  # This is a job of its own, because the image of the build has no `gh`.
+  nightly-results:
     if: github.event_name == 'push'
+    runs-on: ubuntu-24.04
+    permissions:
+      actions: read
+      contents: read
+    steps:
+      - shell: bash
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          runs=$(gh run list --workflow nightly.yml --commit "$GITHUB_SHA" --limit 100 \
+            --json databaseId --jq '.[].databaseId')
+          mkdir runs
+          for run in $runs; do
+            gh run download "$run" --pattern 'result-*' --dir "runs/$run" ||
+              echo "::warning::Cannot download the results of run $run. They may have expired."
+          done
+          find runs -type f -exec cat {} + >nightly-results.txt
+      - uses: actions/upload-artifact@v5
+        with:
+          name: nightly-results
+          path: nightly-results.txt
+          overwrite: true
+
+  build:
+    needs: nightly-results
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
@@ -27,6 +55,12 @@ jobs:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/download-artifact@v5
+        with:
+          name: nightly-results
+          path: .build
+      - name: Show which nightly checks have not passed
+        run: .ci/nightly --status | sed 's/^/    /' >>"$GITHUB_STEP_SUMMARY" || true
       - run: deploy/release --tag "$GITHUB_REF_NAME"
       - run: Tests/System/Packaging/tarball .build/dist/*.tar.gz
       - run: Tests/System/Packaging/systems .build/dist/*.tar.gz
