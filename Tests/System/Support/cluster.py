@@ -125,8 +125,7 @@ class Cluster(Group):
                     "replicas_per_shard": self.replicas_per_shard}
         if self.keyspace != "slots":
             manifest["keyspace"] = self.keyspace
-        # Older releases write no spec, and refuse the field.
-        if not self.has_spec and b'"write_spec"' in self.nodes[0].read("/openapi.json"):
+        if not self.has_spec:
             manifest["write_spec"] = False
         self.operate("/v1/cluster/bootstrap", manifest)
 

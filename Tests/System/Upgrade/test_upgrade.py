@@ -1,224 +1,198 @@
-"""Three shards of two nodes are upgraded node by node, rolled back, and upgraded again, while
-clients write values of every type. Each step moves slots with keys, so entries, streams and copies
-pass between the versions in both directions. No acknowledged write may be lost, every replica must
-equal its primary, and no node may refuse what another one says.
+"""The previous release is upgraded to this build, rolled back, and upgraded again, as
+deploy/docs/upgrades.md describes. Then the feature level rises, and earlier moments are restored.
 
-OLD_NODE names the binary of the earlier version. The default is this
-version. The test then still replaces every node under load, but has no feature level to raise.
+The cluster has three shards of two nodes, a secret, users and an archive, and an application writes
+throughout. Until the level rises, this build may write only what the previous release reads. So the
+previous release gets to read each format:
+
+    bus, Raft entries    each build leads and takes requests in a mixed cluster
+    replication link     each build sends its stream, a full sync and a slot to the other one;
+                         test_link_refusal.py has the refusals
+    key log, Raft log    all nodes are rolled back, after they have written snapshots of both
+    archive, backups     the previous release restores each kind, and goes on archiving
 """
 
 import contextlib
-import itertools
 import json
-import os
 import re
 import time
 
 import pytest
-import redis
 
-from Tests.System.Support.cluster import Cluster
-from Tests.System.Support.processes import Repeater, wait_until
-from Tests.System.Support.resp import Client, slot_of
+from Tests.System.Support.resp import slot_of
 from Tests.System.Support.servers import Node, Problem
-from Tests.System.Support.tools import product, report
+from Tests.System.Support.tools import report
+from Tests.System.Upgrade import builds
+from Tests.System.Upgrade.application import MOVING_TAG, running_application
+from Tests.System.Upgrade.backups import (
+    await_archive, back_up, restore_elsewhere, restore_in_place, secured_settings, verify)
+from Tests.System.Upgrade.cluster import LEVEL, UpgradeCluster
 
-LIBRARY = "#!lua name=greeter\nredis.register_function('greet', function() return 'hello' end)"
-LEVEL = "/v1/cluster/feature_level"
-# Their slots are in all three shards.
-TAGS = "abcdef"
-# By type: the command that adds the number n to a key, and the one that reads the numbers.
-TYPES = {
-    "string": ("APPEND {key} {n},", "GET {key}"),
-    "hash": ("HSET {key} {n} x", "HKEYS {key}"),
-    "expiring-fields": ("HSETEX {key} EX 86400 FIELDS 1 {n} x", "HKEYS {key}"),
-    "list": ("RPUSH {key} {n}", "LRANGE {key} 0 -1"),
-    "set": ("SADD {key} {n}", "SMEMBERS {key}"),
-    "sorted-set": ("ZADD {key} {n} {n}", "ZRANGE {key} 0 -1"),
-    "geo": ("GEOADD {key} 13 52 {n}", "ZRANGE {key} 0 -1"),
-    "stream": ("XADD {key} * n {n}", "XRANGE {key} - +"),
-    "bitmap": ("SETBIT {key} {n} 1", "GET {key}"),
-    "hyperloglog": ("PFADD {key} {n}", "PFCOUNT {key}"),
-}
+# In seconds: the longest time for which a step may leave a shard without writes.
+GAP_BAR = 2
 
 
-def lost(kind, expected, value):
-    if kind == "hyperloglog":
-        return set() if value >= 0.95 * len(expected) else expected
-    if kind == "bitmap":
-        return {n for n in expected if n // 8 >= len(value) or not value[n // 8] << n % 8 & 128}
-    if kind == "string":
-        value = value.split(b",")[:-1]
-    if kind == "stream":
-        value = [fields[1] for _, fields in value]
-    return expected - set(map(int, value))
+class Upgrade:
+    def __init__(self, cluster, application, directory):
+        self.cluster = cluster
+        self.application = application
+        self.directory = directory
+        self.old, self.new = builds.previous(), builds.current()
+        # Each half has one node of each shard.
+        self.first_half, self.second_half = zip(*cluster.replicas().items())
+        self.gaps = {}
+        self.step_start = time.time()
 
+    @contextlib.contextmanager
+    def step(self, name):
+        """A step lasts from the end of the previous one, so that no gap falls between two."""
+        yield
+        self.cluster.await_health()
+        self.cluster.check_agreement()
+        self.cluster.check_administration()
+        self.application.check(self.cluster.nodes)
+        end = time.time()
+        self.application.await_writes()
+        self.gaps[name] = self.application.longest_gap(self.step_start)
+        report(f"- {name}: {end - self.step_start:.0f} s, longest gap {self.gaps[name]:.2f} s")
+        self.step_start = end
 
-class Load(Repeater):
-    """Adds rising numbers to a key of each type and tag, and keeps those that were acknowledged."""
-
-    def __init__(self, nodes):
-        super().__init__()
-        self.nodes = nodes
-        self.clients = {tag: Client(nodes, 20, follows=["MOVED"]) for tag in TAGS}
-        self.acknowledged = {(kind, tag): [] for kind in TYPES for tag in TAGS}
-        self.numbers = itertools.count(1)
-        self.failure_count = 0
-
-    def step(self):
-        number = next(self.numbers)
-        for (kind, tag), numbers in self.acknowledged.items():
-            try:
-                self.clients[tag](TYPES[kind][0].format(key=f"{{{tag}}}{kind}", n=number))
-                numbers.append(number)
-            except redis.RedisError:
-                self.failure_count += 1
-                time.sleep(0.01)
-
-    def wait_for_progress(self):
-        counts = {key: len(numbers) for key, numbers in self.acknowledged.items()}
-        wait_until(
-            lambda: all(len(self.acknowledged[key]) > count for key, count in counts.items()),
-            "writes of all keys")
-
-    def check(self):
-        client = Client(self.nodes, follows=["MOVED"])
-        for (kind, tag), numbers in self.acknowledged.items():
-            expected, key = set(numbers[:]), f"{{{tag}}}{kind}"
-            assert not lost(kind, expected, client(TYPES[kind][1].format(key=key))), key
-
-
-class Upgrade(Cluster):
-    def __init__(self, old):
-        super().__init__(replicas=1, program=old)
-        self.tags = itertools.cycle(TAGS)
-
-    def launch(self):
-        super().launch()
-        self.load = Load(self.nodes)
-
-    def install(self, program, *nodes):
+    def install(self, name, build, nodes):
         for node in nodes:
-            node.stop()
-            node.program = program
-            node.start()
-            self.await_health()
+            with self.step(f"{name} of {node.address}"):
+                self.cluster.install(build, node)
 
-    def step(self, what):
-        """Moves a slot with keys, and then checks all keys."""
-        def refusals():
-            return [node.metric("ember_bus_refused_total") for node in self.nodes]
+    def back_up(self, name):
+        with self.step(f"backups '{name}'"):
+            return back_up(self.cluster, self.directory / name)
 
-        report(f"- {what}")
-        # Nodes that have just been away are refused some messages.
-        before = refusals()
-        self.load.wait_for_progress()
-        slot = slot_of(next(self.tags))
-        shards = [shard["id"] for shard in self.get("/v1/shards")["shards"]]
-        target = shards[shards.index(self.get(f"/v1/slots/{slot}")["shard_id"]) - 1]
-        self.finish(self.begin_migration([slot], target, "60s"), 0)
-        self.await_health()
-        self.load.wait_for_progress()
-        self.load.check()
-        assert all(map(self.is_equal, shards))
-        assert refusals() == before
-        assert not [node.address for node in self.nodes
-                    if "disagree about the cluster topology" in node.log_text()]
+    def put_in_charge(self, name, nodes):
+        """These nodes become the primaries, and the first of them leads."""
+        cluster = self.cluster
+        with self.step(f"{name} nodes take over"):
+            # While only one shard has changed, the slot moves from each build to the other one.
+            cluster.promote(nodes[0])
+            cluster.move_around(MOVING_TAG)
+            for node in nodes[1:]:
+                cluster.promote(node)
+            cluster.lead(nodes[0])
+        with self.step(f"an {name} leader takes requests"):
+            cluster.administer(nodes[0])
+            cluster.administer(cluster.replicas()[nodes[0]])
+        with self.step(f"an {name} primary sends a full sync"):
+            cluster.copy_in_full(cluster.replicas()[nodes[1]])
 
-    def lead(self, node):
-        def leads():
-            for method, path, body in (
-                    ("PUT", f"/v1/nodes/{node.id}/voting", {"voting": "voter"}),
-                    ("POST", "/v1/raft/transfer_leadership", {"target_node_id": node.id})):
-                with contextlib.suppress(Problem):
-                    node.call(method, path, body)
-            return node.get("/v1/cluster")["leader_id"] == node.id
+    def upgrade_slowly(self):
+        """Returns backups that both builds have written together."""
+        self.install("upgrade", self.new, self.second_half)
+        self.put_in_charge("upgraded", self.second_half)
+        backups = self.back_up("mixed")
+        self.put_in_charge("old", self.first_half)
+        self.install("upgrade", self.new, self.first_half)
+        self.cluster.install_cli(self.new)
+        return backups
 
-        wait_until(leads, f"{node.address} leads", 60)
+    def write_all_formats(self, name):
+        """Snapshots come first, because they replace what the logs had before."""
+        cluster = self.cluster
+        with self.step(f"snapshots {name}"):
+            cluster.write_raft_snapshots(cluster.nodes)
+            for node in self.first_half:
+                cluster.write_key_snapshot(node)
+        with self.step(f"requests, moves and a full sync {name}"):
+            cluster.administer(cluster.nodes[0])
+            cluster.promote(self.first_half[0])
+            cluster.copy_in_full(self.second_half[0])
+            cluster.move_around(MOVING_TAG)
 
-    def promote(self, node):
-        if node.get("/v1/nodes/self")["role"] != "primary":
-            self.operate("/v1/failovers", {"shard_id": node.shard_id})
+    def roll_back(self, *all_backups):
+        """The backups are restored first, while the newest manifest is one of this build."""
+        with self.step("the previous release restores what this build has saved"):
+            for backups in all_backups:
+                restore_elsewhere(self.cluster, self.application, backups, self.old)
+        self.cluster.install_cli(self.old)
+        self.install("rollback", self.old, self.first_half + self.second_half)
+        with self.step("the previous release goes on with the archive"):
+            await_archive(self.cluster)
+            for backups in all_backups:
+                verify(self.cluster, backups)
+
+    def upgrade_and_raise_level(self):
+        """Returns the new level."""
+        cluster = self.cluster
+        *others, last = cluster.nodes
+        old_level = cluster.get(LEVEL)["level"]
+        self.install("second upgrade", self.new, others)
+        level = cluster.get(LEVEL)["next_level"]
+        assert level, "this build has no higher feature level than the previous release"
+        check_level_is_held_back(cluster, last, level)
+        self.install("second upgrade", self.new, [last])
+        cluster.install_cli(self.new)
+        assert cluster.get(LEVEL)["level"] == old_level
+        with self.step(f"the feature level rises from {old_level} to {level}"):
+            cluster.emberctl("upgrade", "finalize", "--yes")
+        assert cluster.get(LEVEL)["level"] == level
+        return level
+
+    def restore_under_load(self, saved):
+        """The keys of the moving slot go back in time, while the application writes the others."""
+        cluster = self.cluster
+        stopped, self.application = self.application.stop_writer(MOVING_TAG)
+        stopped.check(cluster.nodes)
+        with self.step("a slot is restored to a moment before the upgrade"):
+            cluster.emberctl("restore", *saved.source, "--slots", slot_of(MOVING_TAG),
+                             "--on-conflict", "replace", "--yes")
+            stopped.check(cluster.nodes, saved.start, saved.end)
 
 
-def check_level_is_held_back(node, old_node, level):
-    plan = node.call("PUT", LEVEL + "?dry_run=true", {"level": level})
+def check_level_is_held_back(cluster, old_node, level):
+    plan = cluster.call("PUT", LEVEL + "?dry_run=true", {"level": level})
     assert [blocker["subject"] for blocker in plan["blockers"]] == [f"node:{old_node.id}"]
     with pytest.raises(Problem) as refusal:
-        node.call("PUT", LEVEL, {"level": level})
+        cluster.call("PUT", LEVEL, {"level": level})
     assert refusal.value.status == 422
 
 
-def check_old_is_refused(old, member, other, level):
-    with Node(old) as newcomer:
-        target = {"address": newcomer.address}
+def check_old_is_refused(cluster, old, level):
+    with Node(**cluster.settings | old._asdict()) as newcomer:
         try:
-            answer = json.dumps(other.call("POST", "/v1/nodes?wait=10s", target))
+            answer = json.dumps(cluster.post("/v1/nodes?wait=10s", {"address": newcomer.address}))
         except Problem as problem:
             answer = str(problem)
         assert f"feature level {level}" in answer
+    member = cluster.nodes[-1]
     member.stop()
-    member.program = old
+    member.program = old.program
     member.start()
     member.child.wait(timeout=20)
     member.stop()
     assert re.search(r"start ember-node \S+ or later", member.log_text())
 
 
-@pytest.fixture
-def old():
-    return os.environ.get("OLD_NODE") or product("ember-node")
-
-
-def test_an_upgrade_and_a_rollback_under_load_lose_nothing(old):
-    new = product("ember-node")
-    with Upgrade(old) as cluster:
-        first, second, *others = cluster.nodes
-        first.ask("FUNCTION LOAD", LIBRARY)
-        old_level = first.get(LEVEL)["level"]
-        with cluster.load:
-            cluster.step("all nodes are old")
-            cluster.lead(first)
-            cluster.install(new, second)
-            cluster.step("one is new, the leader is old")
-            cluster.lead(second)
-            cluster.promote(second)
-            cluster.step("one is new, leads, and is a primary")
-            cluster.install(old, second)
-            cluster.step("the new one is rolled back")
-            for node in (second, *others):
-                cluster.install(new, node)
-                cluster.step(f"{node.address} is new")
-            level = second.get(LEVEL)["next_level"]
-            if level:
-                check_level_is_held_back(second, first, level)
-            cluster.install(new, first)
-            cluster.step("all nodes are new")
-            assert second.get(LEVEL)["level"] == old_level
-            if level:
-                assert second.call("PUT", LEVEL, {"level": level})["level"] == level
-                cluster.step(f"the feature level has risen to {level}")
-            else:
-                report("- both versions have the same feature level, so none is raised")
-            cluster.install(new, *cluster.nodes)
-            cluster.step("all nodes have restarted")
-            assert first.ask("FCALL", "greet", 0) == b"hello"
-        if level:
-            check_old_is_refused(old, first, second, level)
-    count = sum(map(len, cluster.load.acknowledged.values()))
-    report(f"none of {count} writes was lost; {cluster.load.failure_count} had failed")
-
-
-def test_a_backup_goes_from_the_old_version_to_the_new_one(old, tmp_path):
-    with Cluster(1, program=old) as cluster:
-        node = cluster.nodes[0]
-        node.ask("FUNCTION LOAD", LIBRARY)
-        node.ask("SET", "key", "value")
-        cluster.emberctl("config", "set", "max_lag_ms=7000", "--yes")
-        cluster.emberctl("backup", "create", tmp_path / "old")
-    with Cluster(1, has_spec=True) as cluster:
-        node = cluster.nodes[0]
-        cluster.emberctl("restore", tmp_path / "old", "--yes")
-        assert node.ask("GET", "key") == b"value"
-        assert node.ask("FCALL", "greet", 0) == b"hello"
-        assert node.get("/v1/cluster/config")["max_lag_ms"] == 7000
+def test_an_upgrade_and_a_rollback_under_load_lose_nothing(tmp_path):
+    old, new = builds.previous(), builds.current()
+    settings = secured_settings(tmp_path) | old._asdict()
+    with UpgradeCluster(replicas=1, durability="sync", **settings) as cluster:
+        await_archive(cluster)
+        with running_application(cluster) as application:
+            upgrade = Upgrade(cluster, application, tmp_path)
+            with upgrade.step("the previous release takes requests"):
+                cluster.administer(cluster.nodes[0])
+            before = upgrade.back_up("before")
+            mixed = upgrade.upgrade_slowly()
+            upgrade.write_all_formats("at the old level")
+            upgraded = upgrade.back_up("upgraded")
+            upgrade.roll_back(mixed, upgraded)
+            level = upgrade.upgrade_and_raise_level()
+            upgrade.write_all_formats("at the new level")
+            upgrade.install("restart", new, cluster.nodes)
+            raised = upgrade.back_up("raised")
+            upgrade.restore_under_load(before.moment)
+        upgrade.application.check(cluster.nodes)
+        report(f"none of {application.write_count:,} acknowledged writes was lost, and the "
+               f"longest gap was {max(upgrade.gaps.values()):.2f} s")
+        for backups in (before, raised):
+            restore_elsewhere(cluster, application, backups, new)
+            restore_in_place(cluster, application, backups.moment)
+        check_old_is_refused(cluster, old, level)
+    assert {name: gap for name, gap in upgrade.gaps.items() if gap > GAP_BAR} == {}
