@@ -1,4 +1,5 @@
 import EmberCluster
+import TestKit
 import Testing
 
 @Suite struct ProposalTableTests {

@@ -136,7 +136,7 @@ import Testing
             id: JobID(high: 1, low: 1), kind: .bootstrap(BootstrapManifest(nodes: [])),
             createdAt: 0, createdBy: "test")
         let refused: [ClusterCommand] = [
-            .addNode(admission(2)), .removeNode(node(1)),
+            .admitNode(admission(2)), .removeNode(node(1)),
             .assignSlots([assignment(1, slots(10, 11))]), .unassignSlots(.all, from: nil),
             .bumpEpoch(shard(1)), .createJob(job),
         ]
@@ -152,7 +152,7 @@ import Testing
         journal.expectChange(.seal(seal))
         journal.expectChange(.releaseSlots(shard(1), upTo: journal.index))
         journal.expectChange(.updateNode(node(1), address(5)))
-        journal.expect(.unchanged, of: .form(founder: node(2), address: address(2)))
+        journal.expect(.unchanged, of: .found(founder: node(2), address: address(2), at: .oldest))
     }
 
     @Test func `one promise at a time`() {

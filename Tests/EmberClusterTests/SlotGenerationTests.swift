@@ -1,4 +1,5 @@
 import EmberCluster
+import TestKit
 import Testing
 
 /// Which keys of a slot count (see "Shards, epochs, slots" in EmberCluster/DESIGN.md).

@@ -129,6 +129,16 @@ import Testing
         expectNone(repository.blobs.flatMap(SizeRules.largeBlob))
     }
 
+    @Test func `recorded fixtures stay as they are`() throws {
+        let names = repository.blobs.map(\.path).filter(FixtureRules.isRecorded)
+            .map { String($0.dropFirst(FixtureRules.folder.count)) }
+        try #require(!names.isEmpty)
+        let folder = Repository.url(FixtureRules.folder).path
+        let found = try Tool(["sha256sum"] + names, in: folder).finish().text
+        let listed = try Repository.text(of: FixtureRules.list)
+        expectNone(FixtureRules.changes(found: found, listed: listed))
+    }
+
     @Test func `the README is short`() {
         expectNone(of: DocumentRules.readmeLength)
     }

@@ -89,10 +89,6 @@ extension ClusterEngine {
         _ command: ClusterCommand, of entry: RaftEntry<ClusterCommand>, time: Int64?,
         at now: Instant
     ) {
-        if state.nodes.isEmpty, let level = command.foundingLevel, level < .oldest {
-            stateMachine.advance(to: entry, time: time)
-            return leave(over: level)
-        }
         // Compare the Raft id too: a node that was removed and has rejoined replays the entries of
         // its former membership, and must not take them for its present one.
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue

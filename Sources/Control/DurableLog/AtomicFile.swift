@@ -76,7 +76,7 @@ package struct AtomicFile<Storage: Disk> {
                 return value
             }
         } catch {
-            throw .damaged(file: name, offset: 0, error)
+            throw .unknownFormat(file: name, error)
         }
     }
 

@@ -273,7 +273,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
             do throws(WireError) {
                 write = try RaftWrite(fromLog: &reader)
             } catch {
-                throw .damaged(file: name, offset: offset, error)
+                throw .unknownFormat(file: name, error)
             }
             if let fault = shape.follow(write) {
                 throw .damaged(file: name, offset: start, why: fault)

@@ -1,5 +1,5 @@
 package import EmberCluster
-import WireCodec
+package import WireCodec
 
 /// Why durable state could not be read or written.
 package enum LogError: Error, Hashable, Sendable {
@@ -24,11 +24,9 @@ package enum LogError: Error, Hashable, Sendable {
     /// A file that should be there is not.
     case missing(file: String, why: String)
 
-    /// Written by a version of this software with another format.
-    case unknownVersion(file: String, version: UInt32)
-
-    /// A record of a kind that only a later version knows.
-    case unknownRecord(file: String, why: String)
+    /// A file is intact, but a newer or older version of this software wrote it in a format that
+    /// this one does not know.
+    case unknownFormat(file: String, why: String)
 
     /// The directory belongs to a cluster whose feature level this version does not know.
     case unknownLevel(FeatureLevel)
@@ -45,20 +43,21 @@ extension LogError {
         }
     }
 
-    static func damaged(file: String, offset: Int, _ error: WireError) -> LogError {
-        let why = "\(error.field): \(error.reason)"
-        // The checksum was right, so an unknown kind is not damage: a later version wrote it.
-        if case .unknownKind = error.reason { return .unknownRecord(file: file, why: why) }
-        return .damaged(file: file, offset: offset + error.offset, why: why)
+    package static func unknownVersion(file: String, version: UInt32) -> LogError {
+        .unknownFormat(file: file, why: "version \(version)")
+    }
+
+    /// The error for bytes that have the right checksum, but cannot be decoded. They are as they
+    /// were written, so they are not damaged.
+    package static func unknownFormat(file: String, _ error: WireError) -> LogError {
+        .unknownFormat(file: file, why: "\(error.field): \(error.reason)")
     }
 
     /// Whether the same call may succeed later.
     package var isRetryable: Bool {
         switch self {
         case .diskFull, .noDescriptor: true
-        case .disk, .failedBefore, .damaged, .missing, .unknownVersion, .unknownRecord,
-            .unknownLevel:
-            false
+        case .disk, .failedBefore, .damaged, .missing, .unknownFormat, .unknownLevel: false
         }
     }
 }
@@ -78,13 +77,10 @@ extension LogError: CustomStringConvertible {
         case .damaged(let file, let offset, let why):
             "\(file) is damaged at byte \(offset): \(why). \(Self.advice)"
         case .missing(let file, let why): "\(file) is missing: \(why). \(Self.advice)"
-        case .unknownVersion(let file, let version):
-            "\(file) has format version \(version), which this version cannot read; "
-                + "start the version that wrote it"
-        case .unknownRecord(let file, let why):
+        case .unknownFormat(let file, let why):
             """
-            \(file) contains a record that this version cannot read (\(why)); start the version \
-            that wrote it
+            \(file) has a format that this version cannot read (\(why)); start the version that \
+            wrote it
             """
         case .unknownLevel(let level): level.refusal
         }

@@ -108,7 +108,7 @@ enum LogSegment {
             }
             return (head, record)
         } catch {
-            throw .damaged(file: file, offset: record.payloadOffset, error)
+            throw .unknownFormat(file: file, error)
         }
     }
 }

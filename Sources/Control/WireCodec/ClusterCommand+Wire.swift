@@ -12,8 +12,6 @@ private let assignmentLimit = HashSlot.count
 extension ClusterCommand: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
-        case .form(let founder, let address): writer.kind(0, founder, address)
-        case .addNode(let admission): writer.kind(1, admission)
         case .updateNode(let id, let address): writer.kind(2, id, address)
         case .removeNode(let id): writer.kind(3, id)
         case .assignSlots(let assignments): writer.kind(4, list: assignments)
@@ -83,8 +81,6 @@ extension ClusterCommand: WireCodable {
 
     private init(bodyOf kind: UInt8, from reader: inout WireReader) throws(WireError) {
         switch kind {
-        case 0: self = .form(founder: try reader.value(), address: try reader.value())
-        case 1: self = .addNode(try reader.value())
         case 2: self = .updateNode(try reader.value(), try reader.value())
         case 3: self = .removeNode(try reader.value())
         case 4: self = .assignSlots(try reader.list("assignments", limit: assignmentLimit))

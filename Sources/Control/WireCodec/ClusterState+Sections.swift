@@ -35,7 +35,7 @@
 //   29 archive    archive state; missing before its first entry
 //   30 archive jobs list; missing when there are none
 //   31 health     lists of impairments, clock skews, cut links and client problems; missing when
-//                 all are empty
+//                 all are empty. Build 5dd1be41 ends it after the cut links.
 //   32 planner    planner memory; missing when it is empty
 //   33 key origins missing before the first key
 //   40 closures   list; missing when no slot is closed
@@ -195,7 +195,7 @@ extension ClusterState {
     static func sections(from reader: inout WireReader) throws(WireError) -> ClusterState {
         let level: FeatureLevel = try reader.value()
         guard level >= .oldest else {
-            throw reader.error("feature level", .malformed(level.refusal))
+            throw reader.error("feature level", .unknownVersion(UInt64(level.number)))
         }
         var topology = try reader.section(Section.topology, TopologySection.init)
         let quarantine: [SlotQuarantine] = try reader.section(Section.quarantine) {
@@ -240,6 +240,7 @@ extension ClusterState {
             proposals: ProposalTable(sessions: OrderedTable(sessions)),
             generations: topology.generations, failovers: failovers)
         try reader.laterSections(of: &state)
+        reader.moveImportCounts(in: &state)
         return state
     }
 }
@@ -367,7 +368,8 @@ extension WireReader {
         let impairments: [Impairment] = try table("impairments", limit: ClusterState.nodeLimit)
         let clocks: [ClockSkew] = try table("clocks", limit: ClusterState.nodeLimit)
         let links: [CutLink] = try table("cut links", limit: CutLink.countLimit)
-        let clients: [ClientProblem] = try table("client problems", limit: ClusterState.nodeLimit)
+        let clients: [ClientProblem] =
+            endsEarly() ? [] : try table("client problems", limit: ClusterState.nodeLimit)
         state.impairments = OrderedTable(impairments)
         state.clockSkews = OrderedTable(clocks)
         state.cutLinks = OrderedTable(links)

@@ -6,8 +6,7 @@ package import EmberCluster
 // carries a second hash, of the topology alone, which changes only with the revision.
 
 extension ClusterState: WireCodable {
-    /// The format number, which is the first byte of a snapshot. Snapshots of a lower format do not
-    /// store a feature level, and count as ``FeatureLevel/unnamed``.
+    /// The format number, which is the first byte of a snapshot.
     package static let format: UInt8 = 6
 
     package func encode(into writer: inout WireWriter) { encodeSections(into: &writer) }
@@ -18,19 +17,6 @@ extension ClusterState: WireCodable {
             throw reader.error("state format", .unknownVersion(UInt64(format)))
         }
         self = try Self.sections(from: &reader)
-    }
-
-    /// The feature level that a snapshot names, without reading the rest of it. Nil if the snapshot
-    /// is damaged, or has a later format.
-    package static func level(ofSnapshot bytes: [UInt8]) -> FeatureLevel? {
-        guard let first = bytes.first, first <= format else { return nil }
-        guard first == format else { return FeatureLevel.unnamed }
-        return try? WireReader.read(bytes) { (reader) throws(WireError) -> FeatureLevel in
-            _ = try reader.uint8("state format")
-            let level: FeatureLevel = try reader.value()
-            reader.skipRest()
-            return level
-        }
     }
 
     /// A 64-bit FNV-1a hash of the encoded state, by which nodes check that their states agree. It

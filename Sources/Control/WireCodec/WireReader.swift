@@ -12,11 +12,13 @@ package struct WireReader {
     /// Number of the highest ``FeatureLevel`` that this reader knows. Tests lower it, to read as an
     /// older version does.
     package var level = Int.max
+    /// The format version of the file that holds the value, for layouts that differ by version.
+    package var version = Int.max
     /// Bytes consumed so far.
     package private(set) var offset = 0
-    /// Whether fields of a later version were skipped, so that encoding the value again would give
-    /// fewer bytes.
-    package private(set) var hasSkippedFields = false
+    /// Whether the bytes have the layout of another version, so that encoding the value again
+    /// would give other bytes: later fields were skipped, or an earlier layout was converted.
+    package var hasOtherLayout = false
 
     package init(_ buffer: UnsafeRawBufferPointer) {
         self.buffer = buffer
@@ -64,8 +66,24 @@ package struct WireReader {
 
     /// Passes over the fields of a newer version, up to the end of the present record.
     package mutating func skipRest() {
-        if remaining > 0 { hasSkippedFields = true }
+        if remaining > 0 { hasOtherLayout = true }
         offset = end
+    }
+
+    /// Whether the record ends here, before a field that an earlier version did not write.
+    package mutating func endsEarly() -> Bool { isEarlierLayout(if: remaining == 0) }
+
+    /// Returns `condition`, which says whether the next bytes have an earlier version's layout, and
+    /// notes it in ``hasOtherLayout``.
+    package mutating func isEarlierLayout(if condition: Bool) -> Bool {
+        if condition { hasOtherLayout = true }
+        return condition
+    }
+
+    /// Whether `decode` could read the next bytes. Consumes nothing.
+    package func canRead(_ decode: (inout WireReader) throws(WireError) -> Void) -> Bool {
+        var ahead = self
+        return (try? decode(&ahead)) != nil
     }
 
     /// Refuses a record that ends with optional fields at their default values, because a writer

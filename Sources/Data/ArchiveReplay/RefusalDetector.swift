@@ -60,6 +60,8 @@ struct RefusalDetector: ObjectStore {
 extension ArchiveLocation {
     /// This location for reading only, with refused objects reported as damaged.
     package func detectingRefusals(in names: ArchiveNames) -> ArchiveLocation {
-        ArchiveLocation(RefusalDetector(store: store, names: names), codec: codec, sizes: sizes)
+        var location = self
+        location.store = RefusalDetector(store: store, names: names)
+        return location
     }
 }

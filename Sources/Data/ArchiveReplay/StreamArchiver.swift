@@ -123,7 +123,7 @@ package final class StreamArchiver {
             inSync = members
             hasOtherMembers = true
         }
-        let next = try await extend(run, upTo: end, in: ArchiveNames(of: state.id))
+        let next = try await extend(run, upTo: end, in: state)
         current = next
         attemptedEnd = nil
         if next?.end == status.last.offset { hasOtherMembers = false }
@@ -163,9 +163,10 @@ package final class StreamArchiver {
 
     /// - Returns: Nil if the append-only log does not have the stream any more, or its time leaps.
     private func extend(
-        _ run: StreamRun, upTo end: UInt64, in names: ArchiveNames
+        _ run: StreamRun, upTo end: UInt64, in state: ClusterState
     ) async throws(ArchiveError) -> StreamRun? {
-        let writer = ObjectWriter(names.segment(run.segmentCount, of: run), in: location)
+        let name = ArchiveNames(of: state.id).segment(run.segmentCount, of: run)
+        let writer = ObjectWriter(name, in: location.writing(at: state.featureLevel))
         writer.append(SegmentHead(following: run).bytes)
         do throws(ArchiveError) {
             guard let (copied, hasNews) = try await copy(after: run, upTo: end, to: writer) else {

@@ -1,5 +1,6 @@
 // The values in the objects of an archive. Their fields follow each other as they are written here.
-// A change needs another version in `Frame.swift`, and a reader for the present one.
+// A change needs the next version in `FormatVersions.archive`. Readers get the version of their
+// object from `WireReader.version`.
 
 import EmberCluster
 package import WireCodec
@@ -301,7 +302,9 @@ extension ListedTenure: WireCodable {
     init(from reader: inout WireReader) throws(WireError) {
         self.init(
             tenure: try reader.value(), manifest: try reader.quantity("manifest"),
-            epoch: try reader.quantity("epoch"), awaitsKeys: try reader.bool("awaits keys"))
+            epoch: try reader.quantity("epoch"),
+            awaitsKeys: reader.isEarlierLayout(if: reader.version < 3)
+                ? false : try reader.bool("awaits keys"))
     }
 }
 

@@ -38,7 +38,7 @@ extension AppendOnlyLog {
         _ take: (StoreJournal.Kind, UnsafeRawBufferPointer) throws(LinkEnd) -> Void,
         endFile: () throws(LinkEnd) -> Void = {}
     ) throws(AppendOnlyLogError) -> RecoveredAppendOnlyLog<Storage> {
-        let scan = try AppendOnlyLogScan(disk)
+        let scan = try AppendOnlyLogScan(disk, knowing: settings.versions)
         if let damage = scan.damage, !acceptsLoss, !scan.hasPeers { throw damage }
         let id = scan.damage == nil ? nil : try setAsideID(for: scan, on: disk)
         try repair(scan, settingAside: id, on: disk)
@@ -62,8 +62,8 @@ extension AppendOnlyLog {
         return entries.contains { $0.id == id }
     }
 
-    /// Gives a new log, or one of an older version, its first checkpoint. One that no record
-    /// mentions yet is written again, because its flush may have failed.
+    /// Gives a new log its first checkpoint. One that no record mentions yet is written again,
+    /// because its flush may have failed.
     ///
     /// - Returns: False if the disk has no room for it.
     private static func ensureCheckpoint(

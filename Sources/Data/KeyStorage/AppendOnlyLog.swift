@@ -7,7 +7,7 @@
 // and flushed, the segments before it are removed, oldest first, or kept for the archive.
 
 package import DurableLog
-@_spi(Mutants) import EmberCluster
+@_spi(Mutants) package import EmberCluster
 package import ShardReplication
 
 package struct AppendOnlyLogSettings: Sendable {
@@ -22,6 +22,8 @@ package struct AppendOnlyLogSettings: Sendable {
     /// Obsolete segments that are kept for the archive, at most. Lower: a shorter outage of its
     /// location leaves a gap.
     package var keptByteLimit = 16 << 30
+    /// The versions of segments that this binary knows. The simulator adds an imaginary one.
+    package var versions = FormatVersions.keyLog
 
     package init() {}
 }
@@ -154,7 +156,7 @@ package struct AppendOnlyLog<Storage: Disk> {
     ///   later, and must be before others.
     package mutating func write(_ batch: StoreJournal.Batch) throws(AppendOnlyLogError) {
         guard !batch.isEmpty else { return }
-        if needsSegment(for: batch) { try beginSegment() }
+        if needsSegment(for: batch) { try beginSegment(at: batch.level) }
         let last = segments.count - 1
         let before = (nextNumber, bases)
         var writtenCount = 0
@@ -225,12 +227,13 @@ package struct AppendOnlyLog<Storage: Disk> {
         if dirty.last != name { dirty.append(name) }
     }
 
-    private mutating func beginSegment() throws(AppendOnlyLogError) {
+    private mutating func beginSegment(at level: FeatureLevel) throws(AppendOnlyLogError) {
+        let preamble = KeySegment.preamble(version: settings.versions.version(at: level))
         let segment = AppendOnlyLogPart(
             firstNumber: nextNumber, byteCount: KeySegment.preambleByteCount)
         try onDisk { () throws(DiskError) in
             try disk.create(segment.name)
-            try disk.write(KeySegment.preamble, to: segment.name, at: 0)
+            try disk.write(preamble, to: segment.name, at: 0)
         }
         segments.append(segment)
         position += segment.byteCount

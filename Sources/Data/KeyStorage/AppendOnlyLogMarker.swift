@@ -1,4 +1,5 @@
 package import DurableLog
+package import EmberCluster
 
 /// An empty file outside the directory of the append-only log, which says that the log exists.
 ///
@@ -13,14 +14,16 @@ package enum AppendOnlyLogMarker {
     ///
     /// - Returns: Whether the log has vanished.
     package static func reconcile(
-        in root: some Disk, withLogOn disk: some Disk
+        in root: some Disk, withLogOn disk: some Disk, knowing versions: FormatVersions = .keyLog
     ) throws(AppendOnlyLogError) -> Bool {
         let names = try onDisk { () throws(DiskError) in try disk.list() }
         let segments = names.filter { KeySegment.firstNumber(ofName: $0) != nil }
         let checkpoint = try KeyCheckpoint.read(from: disk)
         let markerSize = try onDisk { () throws(DiskError) in try root.byteCount(of: name) }
         if markerSize != nil {
-            guard checkpoint == nil, try !hasRecords(segments, on: disk) else { return false }
+            guard checkpoint == nil, try !hasRecords(segments, on: disk, knowing: versions) else {
+                return false
+            }
             // This checkpoint proves that records are lost, also to later processes. The node may
             // have peers, so it starts. A lone primary stops when it learns its role.
             try KeyCheckpoint(flushed: 1, hasPeers: true).write(to: disk, flushing: true)
@@ -46,11 +49,12 @@ package enum AppendOnlyLogMarker {
 
     /// Whether any segment begins with an intact record. Emptied files count as missing.
     private static func hasRecords(
-        _ segments: [String], on disk: some Disk
+        _ segments: [String], on disk: some Disk, knowing versions: FormatVersions
     ) throws(AppendOnlyLogError) -> Bool {
         for name in segments {
             var reader = try KeySegmentReader(name, on: disk)
-            if try reader.hasPreamble(), try reader.next({ _, _ in }) { return true }
+            guard try reader.hasPreamble(knowing: versions) else { continue }
+            if try reader.next({ _, _ in }) { return true }
         }
         return false
     }

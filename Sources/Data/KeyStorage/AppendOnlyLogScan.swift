@@ -26,8 +26,10 @@ struct AppendOnlyLogScan {
     private(set) var damage: AppendOnlyLogError?
     /// Whether the damage is in the base, so that only the keys of some slots are left.
     private(set) var isBaseCut = false
+    private let versions: FormatVersions
 
-    init(_ disk: some Disk) throws(AppendOnlyLogError) {
+    init(_ disk: some Disk, knowing versions: FormatVersions) throws(AppendOnlyLogError) {
+        self.versions = versions
         checkpoint = try KeyCheckpoint.read(from: disk)
         let names = try onDisk { () throws(DiskError) in try disk.list() }
         let numbers = names.compactMap { KeySegment.firstNumber(ofName: $0) }.sorted()
@@ -99,7 +101,7 @@ struct AppendOnlyLogScan {
             return false
         }
         var reader = try KeySegmentReader(KeySegment.name(firstNumber), on: disk)
-        guard try reader.hasPreamble() else {
+        guard try reader.hasPreamble(knowing: versions) else {
             repair = "\(reader.name) has no header"
             return false
         }

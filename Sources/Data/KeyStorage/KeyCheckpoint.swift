@@ -10,8 +10,8 @@
 //
 // It is overwritten in place after each flush of the log. An older content is still true, and a
 // power cut does not tear one sector. Recovery makes the file before the log gets a record, and the
-// log says so (KeyRecord.swift). That distinguishes a lost checkpoint from the files of an older
-// version.
+// log says so (KeyRecord.swift). That distinguishes a lost checkpoint from one that a full disk
+// had no room for.
 
 import DurableLog
 import ShardReplication

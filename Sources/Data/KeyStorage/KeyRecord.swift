@@ -11,8 +11,7 @@
 //
 // Records are written far more often than flushed, so a power cut may damage any record since the
 // last flush and leave later ones intact. Byte 24 distinguishes such damage from a disk that has
-// lost what it had promised to keep. Older versions read a record with bit 63, and take it for no
-// proof.
+// lost what it had promised to keep.
 
 import EmberCluster
 import ShardReplication

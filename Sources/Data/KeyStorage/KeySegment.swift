@@ -4,18 +4,21 @@ import ShardReplication
 
 // A segment is a file of the log: "EMBRKEYS" (8 bytes), format version (4), zeros (4), and records.
 // Its name has the number of its first record in hexadecimal, so names sort as segments follow.
+// Its version follows the cluster's feature level when it begins (`FormatVersions.keyLog`).
 // The version has no checksum. So records of a later version must fail the checksum of this one.
 
 enum KeySegment {
     static let preambleByteCount = 16
-    private static let version: UInt32 = 1
     static let namePrefix = "keys-"
     /// No log has other record numbers. Recovery would overflow when it counts from one of them.
     private static let recordNumbers: ClosedRange<UInt64> = 1...UInt64(Int64.max)
 
-    static var preamble: [UInt8] {
-        Array("EMBRKEYS".utf8) + withUnsafeBytes(of: version.littleEndian) { Array($0) }
-            + [0, 0, 0, 0]
+    static let magic = Array("EMBRKEYS".utf8)
+
+    static func preamble(version: Int) -> [UInt8] {
+        var bytes = magic
+        bytes.append(littleEndian: UInt32(version))
+        return bytes + [0, 0, 0, 0]
     }
 
     static func name(_ firstNumber: UInt64) -> String { namePrefix + firstNumber.hexadecimal }
@@ -59,16 +62,15 @@ struct KeySegmentReader<Storage: Disk> {
     /// - Throws: ``AppendOnlyLogError/unknownFormat(file:offset:)`` for one of a later version. A
     ///   version that is not followed by zeros is damage, and so is one before a record of this
     ///   version.
-    mutating func hasPreamble() throws(AppendOnlyLogError) -> Bool {
+    mutating func hasPreamble(knowing versions: FormatVersions) throws(AppendOnlyLogError) -> Bool {
         let bytes = try onDisk { () throws(DiskError) in
             try disk.read(name, from: 0, count: KeySegment.preambleByteCount)
         }
-        if bytes == KeySegment.preamble { return true }
         // A torn write leaves zeros.
-        guard bytes.count == KeySegment.preambleByteCount,
-            bytes.starts(with: KeySegment.preamble[..<8]),
+        guard bytes.count == KeySegment.preambleByteCount, bytes.starts(with: KeySegment.magic),
             bytes[8] != 0, bytes[9...].allSatisfy({ $0 == 0 })
         else { return false }
+        if versions.canRead(Int(bytes[8])) { return true }
         var reader = self
         if try reader.next({ _, _ in }) { return false }
         throw .unknownFormat(file: name, offset: 8)

@@ -87,6 +87,8 @@ package struct Backlog: Sendable {
     package var retainedFrom = UInt64.max
     /// The records that wait to be written to the append-only log; nil for a store without a disk.
     package var journal: StoreJournal?
+    /// The feature level whose formats the store's links and its append-only log use.
+    package var level = FeatureLevel.oldest
     package internal(set) var marks = StreamMarks()
     /// Identifies the stream for `CHANGEDKEYS`. Nil unless the store is a primary's, and all its
     /// effects are kept here.
@@ -296,6 +298,7 @@ extension BacklogAccess {
         withBacklog { backlog in
             backlog.journal?.take(&batch, end: backlog.end)
             batch.keptFrom = backlog.marks.keptFrom
+            batch.level = backlog.level
             return backlog.journal?.byteCount ?? 0
         }
     }

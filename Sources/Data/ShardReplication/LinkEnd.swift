@@ -12,8 +12,7 @@ package enum LinkEnd: Error, Hashable, Sendable {
     /// The contacted node is not the primary that the replica expects, or does not know that yet.
     case notPrimary
     /// The primary has restarted without its keys, or with a damaged log. The replica keeps its own
-    /// keys, because it may have the only copy. It recognises this case by its ``farewell``, also
-    /// from another version, so that text is part of the protocol and must not change.
+    /// keys, because it may have the only copy.
     case primaryLostKeys
     /// The other side has refused, with this reason.
     case refused(String)

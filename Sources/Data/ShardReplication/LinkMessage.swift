@@ -56,11 +56,11 @@ package enum LinkMessage {
     case alive(end: UInt64, wantsAnswer: Bool)
     /// Asks for the digest of a slot at this position of the stream.
     case compare(HashSlot)
-    /// Asks for a flush of the stream up to this position. Older versions, and replicas without a
-    /// disk, do not answer.
+    /// Asks for a flush of the stream up to this position. A replica without a disk does not
+    /// answer.
     case flush
     /// Says why the primary closes the link. It is the last message.
-    case refusal(String)
+    case refusal(LinkRefusal)
 
     package enum Kind: UInt8 {
         case request = 1
@@ -74,8 +74,9 @@ package enum LinkMessage {
         case complete = 20
         case alive = 21
         case compare = 22
-        case refusal = 23
+        case textRefusal = 23
         case flush = 24
+        case refusal = 25
     }
 
     var kind: Kind {
@@ -92,7 +93,7 @@ package enum LinkMessage {
         case .alive: .alive
         case .compare: .compare
         case .flush: .flush
-        case .refusal: .refusal
+        case .refusal(let refusal): refusal.kind
         }
     }
 
@@ -162,7 +163,7 @@ extension [UInt8] {
         case .compare(let slot): add(.compare) { $0.add(slot.rawValue) }
         case .flush: add(.flush) { _ in }
         case .flushed(let offset): add(.flushed) { $0.add(offset) }
-        case .refusal(let reason): add(.refusal) { $0 += reason.utf8.prefix(1_000) }
+        case .refusal(let refusal): add(refusal.kind) { $0 += refusal.body }
         }
     }
 
@@ -265,7 +266,8 @@ extension LinkMessage {
         case .compare: return .compare(try reader.slot())
         case .flush: return .flush
         case .flushed: return .flushed(try reader.next())
-        case .refusal: return .refusal(String(decoding: body, as: UTF8.self))
+        case .textRefusal: return .refusal(try LinkRefusal(.textRefusal, from: &reader))
+        case .refusal: return .refusal(try LinkRefusal(.refusal, from: &reader))
         }
     }
 }

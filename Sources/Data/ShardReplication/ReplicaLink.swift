@@ -141,7 +141,7 @@ package struct ReplicaLink: Identifiable, Sendable {
             digests.append(store.keyspace.beginDigest(of: slot))
             if digests.count == 1 { continueDigests(in: store.keyspace) }
         case (.flush, .following): flush = (store.offset, store.journaled)
-        case (.refusal(let reason), _): throw .refused(reason)
+        case (.refusal(let refusal), _): throw refusal.end
         default: throw .malformed("unexpected message from the primary")
         }
     }

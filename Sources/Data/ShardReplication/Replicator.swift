@@ -345,14 +345,14 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     private func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {
         var farewell: [UInt8] = []
         if let link = primary, link.id == id {
-            if reason == .refused(LinkEnd.primaryLostKeys.farewell) { hasPrimaryLostKeys = true }
+            if reason == .primaryLostKeys { hasPrimaryLostKeys = true }
             if reason != .roleChanged { planRetry(after: link, at: now) }
             primary = nil
             note(EndedLink(node: link.primary, end: reason, time: now))
         } else if let index = replicas.firstIndex(where: { $0.id == id }) {
             let link = replicas.remove(at: index)
             if link.isLent { store.log.withFeeds { $0.remove(id) } }
-            farewell.add(.refusal(reason.farewell))
+            farewell.add(.refusal(LinkRefusal(reason, at: store.log.withBacklog { $0.level })))
             if link.isFullSync, !link.isComplete { totals.failedCount += 1 }
             if let node = link.replica?.node { verification?.lose(node, reason) }
             note(EndedLink(node: link.replica?.node, end: reason, time: now))

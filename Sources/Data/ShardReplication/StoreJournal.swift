@@ -58,6 +58,8 @@ package struct StoreJournal: Sendable {
         /// The offset from which the append-only log must keep the stream for the archive; `max`
         /// for none.
         package internal(set) var keptFrom = UInt64.max
+        /// The feature level whose format the records get on the disk.
+        package internal(set) var level = FeatureLevel.oldest
 
         package init() {}
 
@@ -244,7 +246,7 @@ package struct JournalPosition: Hashable, Sendable {
     package var cluster: ClusterID?
     package var histories: HistoryChain?
     package var offset: UInt64
-    /// The writer of the record; nil for one of an older version.
+    /// The process that wrote the record; nil if the store was given none.
     package var writer: JournalWriter?
     /// Whether damage has truncated the log, and no primary or operator has confirmed the keys
     /// since.

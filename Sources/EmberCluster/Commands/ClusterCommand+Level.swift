@@ -9,7 +9,7 @@ extension ClusterCommand {
         case .updateJob(_, let update): update.content.level
         // These two entries set the level, so a log must accept them before it has that level.
         case .found, .raiseLevel: .oldest
-        case .form, .addNode, .updateNode, .removeNode, .assignSlots, .unassignSlots, .releaseSlots,
+        case .updateNode, .removeNode, .assignSlots, .unassignSlots, .releaseSlots,
             .bumpEpoch, .seal, .unseal, .advanceJob, .endJob, .labelNode, .preferVoting,
             .readmitNode, .admitProcess, .admitNode, .cancelJoin, .arriveNode, .blockJob,
             .replicate, .setInSync, .failOver, .describeNode, .automate, .pauseSlots, .moveSlots,
@@ -18,13 +18,6 @@ extension ClusterCommand {
             .seventh
         case .once, .guarded, .requested: preconditionFailure("\(name) is no action")
         }
-    }
-
-    /// The level at which a log begins if this is its first entry; nil for other kinds of entries.
-    package var foundingLevel: FeatureLevel? {
-        if case .found(_, _, let level, _) = action { return level }
-        if case .form = action { return FeatureLevel.unnamed }
-        return nil
     }
 }
 

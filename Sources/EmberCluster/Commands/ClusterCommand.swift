@@ -3,13 +3,6 @@
 /// Each is applied by ``ClusterState/apply(_:at:)``: it does its work, or is a no-op *with a
 /// reason*.
 public enum ClusterCommand: Hashable, Sendable {
-    /// The first entry of a hand-built state: adds the founder, with an empty shard that is named
-    /// after it. A real node writes ``found(founder:address:at:lease:)`` instead, and refuses a log
-    /// that begins with this entry.
-    case form(founder: NodeID, address: NodeAddress)
-    /// Adds a member to a state that is built by hand, with a shard that is named after it. A node
-    /// writes ``admitNode(_:)``.
-    case addNode(NodeAdmission)
     /// A node reports another address; its identity stays.
     case updateNode(NodeID, NodeAddress)
     /// Removes a member, and records a ``Tombstone`` so that it cannot rejoin by itself. Refused if

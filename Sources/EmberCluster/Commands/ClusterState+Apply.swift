@@ -40,9 +40,6 @@ extension ClusterState {
     private mutating func make(_ command: ClusterCommand, at index: Revision) -> ApplyOutcome {
         if let refusal = refusal(ofKind: command) { return .refused(refusal) }
         switch command {
-        case .form(let founder, let address): return form(.primary(founder, at: address), index)
-        case .addNode(let admission):
-            return add(admission, as: ShardID(ofFirstPrimary: admission.id), index)
         case .updateNode(let id, let address): return change(id, index) { $0.address = address }
         case .removeNode(let id): return remove(id, index)
         case .assignSlots(let assignments): return assign(assignments, index)
@@ -108,7 +105,8 @@ extension ClusterState {
 
     // MARK: Nodes
 
-    private mutating func form(_ founder: ClusterNode, _ index: Revision) -> ApplyOutcome {
+    /// Adds the first node, as the primary of an empty shard.
+    package mutating func form(_ founder: ClusterNode, _ index: Revision) -> ApplyOutcome {
         guard nodes.isEmpty else { return .unchanged }
         settings.leaseLength = settings.leaseLength ?? ClusterSettings.defaultLeaseLength
         insert(founder, raftID: Self.founderRaftID, index)
@@ -119,9 +117,10 @@ extension ClusterState {
     /// which is always higher.
     public static let founderRaftID: UInt64 = 1
 
-    mutating func add(_ admission: NodeAdmission, as shard: ShardID, _ index: Revision)
-        -> ApplyOutcome
-    {
+    /// Adds a node as the primary of a new shard with this id.
+    package mutating func add(
+        _ admission: NodeAdmission, as shard: ShardID, _ index: Revision
+    ) -> ApplyOutcome {
         if let known = nodes[admission.id] {
             return known.joinNonce == admission.nonce
                 ? .unchanged : .refused(.joinRefused(.duplicateNode(admission.id)))
@@ -300,10 +299,10 @@ extension ClusterCommand {
     /// promised its slots to that cluster, so it accepts only the entries that the join needs.
     fileprivate var isAllowedWhileSealed: Bool {
         switch self {
-        case .seal, .unseal, .form, .found, .advanceJob, .endJob, .blockJob, .releaseSlots,
+        case .seal, .unseal, .found, .advanceJob, .endJob, .blockJob, .releaseSlots,
             .updateNode, .admitProcess:
             true
-        case .addNode, .removeNode, .assignSlots, .unassignSlots, .bumpEpoch, .createJob,
+        case .removeNode, .assignSlots, .unassignSlots, .bumpEpoch, .createJob,
             .labelNode, .preferVoting, .readmitNode, .admitNode, .cancelJoin, .arriveNode,
             .announceTLS, .formation, .raiseLevel, .replicate, .setInSync, .failOver, .configure,
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .updateJob, .openSlot,

@@ -42,7 +42,7 @@ extension ClusterState {
             guard case .migration(let plan) = job.kind else { return nil }
             return plan.moves.isEmpty ? nil : .oneShard
         case .automate(.specify(let spec)): return spec?.refusalInDatabases
-        case .addNode(let admission), .admitNode(let admission):
+        case .admitNode(let admission):
             return admission.slots.isEmpty ? nil : .joinsDatabases
         // A join would bring the slots into the other cluster, but not the keyspace setting.
         case .seal: return .joinsDatabases

@@ -2,8 +2,7 @@ extension ClusterCommand {
     /// Its name in logs and metrics.
     public var name: String {
         switch self {
-        case .form, .found: "form"
-        case .addNode: "add_node"
+        case .found: "form"
         case .updateNode: "update_node"
         case .removeNode: "remove_node"
         case .assignSlots: "assign_slots"

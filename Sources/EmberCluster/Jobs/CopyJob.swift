@@ -209,7 +209,9 @@ extension ClusterState {
     }
 
     @discardableResult
-    mutating func updateCopy(_ id: JobID, _ change: (inout CopyRecord) -> Void) -> ApplyOutcome {
+    package mutating func updateCopy(
+        _ id: JobID, _ change: (inout CopyRecord) -> Void
+    ) -> ApplyOutcome {
         var record = copyRecord(of: id)
         change(&record)
         guard record != copyRecord(of: id) else { return .unchanged }

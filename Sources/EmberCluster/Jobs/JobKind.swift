@@ -58,6 +58,8 @@ extension Job {
         case migration(MigrationOptionsChange)
         /// An import or an export reports, or an operator asks for its cutover.
         case copy(CopyUpdate)
+        /// A step of an import in a log of build 5dd1be41. Nodes no longer propose it.
+        case runnerStep(RunnerStep)
         /// Records progress of a key job, or changes its pace.
         case keyJob(KeyJobStep)
         /// A maintenance is granted or renewed.
@@ -72,6 +74,7 @@ extension Job {
             switch self {
             case .migration(let content): content
             case .copy(let content): content
+            case .runnerStep(let content): content
             case .keyJob(let content): content
             case .maintenance(let content): content
             case .archive(let content): content

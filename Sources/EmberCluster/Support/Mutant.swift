@@ -221,6 +221,7 @@ public enum Mutant: String, CaseIterable, Sendable {
 
     // Versions.
     case silenceTakenForUpgrade = "silence-taken-for-upgrade"
+    case formatAboveLevel = "format-above-level"
 
     // The admission of requests.
     case servedWithoutLease = "served-without-lease"

@@ -25,31 +25,24 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// The formats of 0.8.0.
     public static let seventh = FeatureLevel(number: 7, release: "0.8.0")
 
-    /// The levels that this version knows, ascending.
-    public static let all = [seventh]
+    /// The formats of 0.9.0.
+    public static let eighth = FeatureLevel(number: 8, release: "0.9.0")
 
-    /// The oldest level that this version supports. A node refuses to run in a cluster with a lower
-    /// one.
+    /// The levels that this version knows, ascending.
+    public static let all = [seventh, eighth]
+
+    /// The first of ``all``.
     public static let oldest = seventh
 
     /// The last of ``all``.
-    public static let highest = seventh
-
-    /// The level of an outdated file that names none. It is only used to refuse the file.
-    package static let unnamed = FeatureLevel(number: 1, release: "0.1.0")
+    public static let highest = eighth
 
     /// Why this version cannot run in a cluster of this level, and what the operator can do.
     package var refusal: String {
-        guard self < .oldest else {
-            return """
-                the cluster has feature level \(number), which this version does not support; \
-                start ember-node \(release) or later
-                """
-        }
-        return "the data has the outdated format of feature level \(number), and this version "
-            + "needs level \(Self.oldest.number) or higher; start the version that wrote it, and "
-            + "copy the keys into a new cluster with that version's 'emberctl backup' and "
-            + "'emberctl restore --on-conflict replace'"
+        """
+        the cluster has feature level \(number), which this version does not support; start \
+        ember-node \(release) or later
+        """
     }
 
     public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool {

@@ -92,9 +92,9 @@ extension ShardID {
         self.init(high: mixer.next(), middle: index, low: cluster.low)
     }
 
-    /// Derives a shard id from the id of its first primary, for hand-built states; see
-    /// ``ClusterCommand/addNode(_:)``. Real joins do not use it, because a node that rejoins would
-    /// get the id of its former shard, which may still exist.
+    /// Derives a shard id from the id of its first primary, for hand-built states. Real joins do
+    /// not use it, because a node that rejoins would get the id of its former shard, which may
+    /// still exist.
     public init(ofFirstPrimary node: NodeID) {
         self.init(high: ~node.high, middle: node.middle, low: node.low)
     }

@@ -24,7 +24,7 @@ package protocol AssignmentPorts {
 /// Describes the keys that a node has found on its disk at startup: which cluster they belong to,
 /// and which primary wrote them.
 package struct FoundKeys: Hashable, Sendable {
-    /// The cluster that the keys belong to; nil if there are no keys, or an old version wrote them.
+    /// The cluster that the keys belong to; nil if there are none, or their log names no cluster.
     let cluster: ClusterID?
     let shard: ShardID?
     /// Identifies the last primary that changed the keys, by the revision at which it became the

@@ -57,8 +57,7 @@ package struct PauseRequest: Sendable {
     /// resume may overtake this request, which is then ignored.
     let resumeCount: Int
     /// The slots of the shard, which a replica needs to report how recent its data is
-    /// (``Freshness``). Nil if the leader's version may not be able to read that part of the
-    /// report.
+    /// (``Freshness``). Nil if the node does not know its shard.
     let slots: SlotSet?
 
     package init(

@@ -44,6 +44,8 @@ package struct MemberAssignment: Hashable, Sendable {
     /// Whether an export to another Redis is running, so that a primary must keep its replication
     /// backlog.
     package var isExporting = false
+    /// The feature level whose formats the node uses on its links and in its append-only log.
+    package var level = FeatureLevel.oldest
 
     package init(
         _ replication: ReplicationAssignment, inSync: [InSyncMember] = [],
@@ -80,6 +82,9 @@ package struct MemberAssignment: Hashable, Sendable {
         }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
         isExporting = view.state.isExporting
+        // A new node founds a cluster at its highest level, and may then join one at a lower level.
+        let isNew = view.state.nodes.count == 1 && view.state.slots.assignedCount == 0
+        if !isNew { level = view.state.featureLevel }
         guard view.state.automation.hasHadSpec else { return }
         // A node that rejoins has a new Raft ID, and replays old entries that give it its former
         // roles. Ignore those, because taking the role of a spare would delete its keys.

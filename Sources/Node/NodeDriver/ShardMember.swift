@@ -85,6 +85,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         inSync.apply(asked.inSync)
         inSync.stopping = asked.stopping
         inSync.stallAllowance = settings.stallAllowance
+        replicator.store.log.withBacklog { $0.level = asked.level }
         replicator.store.keepBacklog(for: .export, asked.isExporting)
         // A new primary accepts writes at once, so its reply rule is set before the role changes. A
         // former primary keeps its rule until it accepts no more writes.

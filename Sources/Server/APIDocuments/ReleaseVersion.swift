@@ -5,5 +5,5 @@
 /// it, so a new version compiles quickly.
 package enum ReleaseVersion {
     /// `MAJOR.MINOR.PATCH`. `deploy/release` reads this line.
-    package static let current = "0.8.0"
+    package static let current = "0.9.0"
 }

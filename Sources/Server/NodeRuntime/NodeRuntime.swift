@@ -103,7 +103,7 @@ package final class NodeRuntime: ControlPlane {
         do {
             _ = try opened.recovered.snapshot.map { try ClusterState(wireBytes: $0.bytes) }
         } catch {
-            throw LogError.unknownRecord(file: "the Raft snapshot", why: "\(error)")
+            throw LogError.unknownFormat(file: "the Raft snapshot", why: "\(error)")
         }
         for repair in opened.recovered.repairs {
             log.notice("Raft log repaired after a crash", metadata: ["repair": "\(repair)"])

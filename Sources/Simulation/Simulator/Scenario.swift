@@ -202,6 +202,13 @@ package struct Scenario: Sendable {
             plan.addFaults([.crash, .pause, .partition, .network], count: random.below(8), &random)
             return plan
         },
+        Scenario("stored-versions", "upgrades and rollbacks with key files and an archive") {
+            random in
+            var cluster = Plan.replicated(&random)
+            cluster.addVersions(&random)
+            cluster.addFaults([.crash, .network], count: random.below(3), &random)
+            return .archiving(&random, in: cluster)
+        },
         Scenario("failovers", "primaries with replicas stop, stall and are cut off") { random in
             var plan = Plan.replicated(&random)
             plan.addFaults([.crash, .pause, .partition, .network, .clock], count: 8, &random)

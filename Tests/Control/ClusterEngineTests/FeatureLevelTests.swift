@@ -75,26 +75,6 @@ extension FeatureLevel {
             })
     }
 
-    @Test(arguments: [FeatureLevel.unnamed, FeatureLevel(number: 6, release: "0.6.0")])
-    func `a node whose log is below the oldest level ends, and records none`(level: FeatureLevel) {
-        let cluster = VirtualCluster(nodes: 1, seed: 6)
-        let founder = cluster.id(0)
-        let address = cluster.nodes[0].address
-        let first: ClusterCommand =
-            level == .unnamed
-            ? .form(founder: founder, address: address)
-            : .found(founder: founder, address: address, at: level)
-        var disk = VirtualCluster.Disk(identity: cluster.nodes[0].disk.identity)
-        disk.hardState = HardState(term: Term(1))
-        disk.entries = [
-            RaftEntry(index: LogIndex(1), term: Term(1), payload: .command(first), byteCount: 90)
-        ]
-        cluster.restore(0, from: disk, inPlace: true)
-        cluster.run(for: .seconds(3))
-        #expect(cluster.events.contains { $0.event == .levelUnknown(level) })
-        #expect(cluster.nodes[0].disk.level == nil)
-    }
-
     @Test func `a member that does not answer holds the level back`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 3, settings: settings)
         cluster.kill(2)

@@ -2,6 +2,7 @@ import ClusterService
 import EmberCluster
 import GossipProtocol
 import RaftConsensus
+import TestKit
 import Testing
 import WireCodec
 import WireSpecimens
@@ -180,7 +181,7 @@ import WireSpecimens
         let node = NodeAddress(host: "h", respPort: 1, httpPort: 2, busPort: 3)
         let commands: [ClusterCommand] = [
             .createJob(job), .unassignSlots(everySlot(by: 2, from: 0), from: nil),
-            .addNode(
+            .admitNode(
                 NodeAdmission(
                     id: NodeID(high: 1, middle: 2, low: 3), address: node,
                     slots: everySlot(by: 2, from: 1), nonce: .max)),

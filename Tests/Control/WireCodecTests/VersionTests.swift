@@ -93,17 +93,6 @@ import WireSpecimens
         #expect(try ImportRequest(wireBytes: request.wireBytes) == request)
     }
 
-    @Test func `a snapshot below the oldest level is refused, and says why`() throws {
-        let outdated = FeatureLevel(number: 6, release: "0.6.0")
-        var state = ClusterState(id: cluster)
-        _ = state.apply(.found(founder: peer.node, address: peer.address, at: outdated), at: 1)
-        let bytes = state.wireBytes
-        let error = #expect(throws: WireError.self) { try ClusterState(wireBytes: bytes) }
-        #expect(error?.reason == .malformed(outdated.refusal))
-        #expect(ClusterState.level(ofSnapshot: bytes) == outdated)
-        #expect(ClusterState.level(ofSnapshot: [ClusterState.format - 1]) == FeatureLevel.unnamed)
-    }
-
     @Test func `fields at the end of a record are skipped`() throws {
         let raise = ClusterCommand.raiseLevel(.seventh, seen: 1)
         var bytes = raise.wireBytes + [1, 2, 3]

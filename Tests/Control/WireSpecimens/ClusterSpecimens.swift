@@ -232,7 +232,6 @@ extension Draw {
 
     private mutating func changes() -> [ClusterCommand] {
         [
-            .form(founder: node(), address: address()), .addNode(admission()),
             .updateNode(node(), address()), .removeNode(node()),
             .assignSlots(list(0...3) { $0.assignment() }),
             .unassignSlots(fewSlots(), from: optional { $0.shardID() }),

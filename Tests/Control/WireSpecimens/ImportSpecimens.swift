@@ -10,7 +10,12 @@ extension Draw {
             .advance(to: phase, blocker: blocker), .cutOver(cutoverOptions()),
             .compared(valueComparison()), .succeed(at: time()),
         ]
+        let actions: [RunnerStep.Action] = [
+            .advance(Job.Phase(phase)), .end(.cancelled, at: time()), .move(to: node(), boot()),
+        ]
+        let steps = actions.map { RunnerStep($0, by: node(), boot: boot()) }
         return updates.map { .updateCopy(jobID(), $0) }
+            + steps.map { .updateJob(jobID(), .runnerStep($0)) }
     }
 
     mutating func copyRecord() -> CopyRecord {

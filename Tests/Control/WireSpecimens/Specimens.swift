@@ -33,7 +33,7 @@ package struct Specimen {
             try WireReader.read(bytes) { (reader) throws(WireError) in
                 let value: Value = try reader.value()
                 let again = value.wireBytes
-                guard reader.hasSkippedFields else { return again }
+                guard reader.hasOtherLayout else { return again }
                 return try Value(wireBytes: again) == value ? bytes : again
             }
         }

@@ -57,6 +57,23 @@ let tinySizes = {
         #expect(try await write(2, key: 9) == head + rest)
     }
 
+    @Test func `a later version is written only from its level on, and is no damage`() async throws
+    {
+        let next = FeatureLevel(number: FeatureLevel.highest.number + 1, release: "next")
+        var newer = store.location(sizes: tinySizes)
+        newer.versions = FormatVersions.archive.adding(from: next)
+        for (level, name) in [(FeatureLevel.highest, "before"), (next, "after")] {
+            let writer = ObjectWriter(name, in: newer.writing(at: level))
+            writer.append([1, 2])
+            try await writer.finish()
+            #expect(try await ObjectReader(name, in: newer).read() == [1, 2])
+        }
+        #expect(try await read("before") == [1, 2])
+        let error = try await #require(throws: ArchiveError.self) { try await read("after") }
+        #expect(error.damagedObject == nil)
+        #expect(error.description.contains("has a format that this version cannot read"))
+    }
+
     @Test func `each cut, changed byte and added byte is refused with the name`() async throws {
         let bytes = try await write(40)
         for offset in bytes.indices {

@@ -1,6 +1,7 @@
 import EmberCluster
 import Keyspace
 import RDBFormat
+import TestKit
 import Testing
 
 @testable import KeyImport

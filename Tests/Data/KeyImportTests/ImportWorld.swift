@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import TestKit
 import Testing
 
 @testable import KeyImport
@@ -79,11 +80,15 @@ final class ImportWorld {
         func address(_ port: UInt16) -> NodeAddress {
             NodeAddress(host: own.host, respPort: port, httpPort: port + 100, busPort: port + 200)
         }
-        apply(.form(founder: Self.node(1), address: address(1)))
+        func build(_ step: SetupStep) {
+            index += 1
+            _ = state.apply(step, at: index)
+        }
+        build(.form(founder: Self.node(1), address: address(1)))
         for port in own.servers.dropFirst().map(\.port) + [9] {
             let admission = NodeAdmission(
                 id: Self.node(port), address: address(port), slots: SlotSet(), nonce: UInt64(port))
-            apply(.addNode(admission))
+            build(.addNode(admission))
         }
         for shard in own.shards {
             let id = logged(shard).id

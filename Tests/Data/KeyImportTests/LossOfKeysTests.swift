@@ -1,5 +1,6 @@
 import EmberCluster
 import KeyImport
+import TestKit
 import Testing
 
 /// Changes of this cluster after which an import must copy anew.
@@ -14,7 +15,9 @@ import Testing
     init() throws {
         state = try oneNode()
         let address = NodeAddress(host: "h", respPort: 4, httpPort: 5, busPort: 6)
-        apply(.addNode(NodeAdmission(id: second, address: address, slots: SlotSet(), nonce: 1)))
+        let admission = NodeAdmission(id: second, address: address, slots: SlotSet(), nonce: 1)
+        index += 1
+        _ = state.apply(.addNode(admission), at: index)
     }
 
     private mutating func apply(_ command: ClusterCommand) {

@@ -1,5 +1,6 @@
 import EmberCluster
 import RDBFormat
+import TestKit
 import Testing
 
 @testable import KeyImport
@@ -59,13 +60,14 @@ import Testing
         let second = NodeID(high: 2, middle: 0, low: 0)
         let high = SlotSet([SlotRange(start: 8_192, end: 16_383)!])
         let other = NodeAddress(host: "h", respPort: 4, httpPort: 5, busPort: 6)
+        let admission = NodeAdmission(id: second, address: other, slots: SlotSet(), nonce: 1)
+        #expect(state.apply(.addNode(admission), at: 3) == .changed)
         let commands: [ClusterCommand] = [
-            .addNode(NodeAdmission(id: second, address: other, slots: SlotSet(), nonce: 1)),
             .unassignSlots(high, from: nil), .releaseSlots(state.shards.first!.id, upTo: 4),
             .assignSlots([SlotAssignment(shard: ShardID(ofFirstPrimary: second), slots: high)]),
         ]
         for (number, command) in commands.enumerated() {
-            #expect(state.apply(command, at: Revision(3 + number)) == .changed)
+            #expect(state.apply(command, at: Revision(4 + number)) == .changed)
         }
         let names = (0..<2_000).map { Array("\($0)".utf8) }.sorted { keySlot($0) < keySlot($1) }
         var survey = ImportSurvey(sources: [])

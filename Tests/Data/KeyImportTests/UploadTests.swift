@@ -1,6 +1,7 @@
 import EmberCluster
 import KeyImport
 import RDBFormat
+import TestKit
 import Testing
 
 /// An upload into a cluster of one primary. The tests answer in its place.

@@ -135,7 +135,7 @@ import Testing
         #expect(next.store.cutBefore == 2 && next.repair == nil)
     }
 
-    /// A process that cannot make a checkpoint writes the records that older versions wrote.
+    /// A process that cannot make a checkpoint writes records that do not claim one.
     @Test func `a torn log that never had a checkpoint is repaired`() throws {
         volume.byteCountLimit = 0
         let kept = try KeptStore(volume)

@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import TestKit
 import Testing
 
 /// What becomes of keys when their slots come and go (see "Shards, epochs, slots" in
@@ -25,6 +26,11 @@ import Testing
                 .admitNode(
                     NodeAdmission(
                         id: Self.other, address: address(2), slots: SlotSet(), nonce: 1)))
+        }
+
+        mutating func apply(_ step: SetupStep) {
+            index += 1
+            #expect(state.apply(step, at: index) == .changed)
         }
 
         mutating func apply(_ command: ClusterCommand) {

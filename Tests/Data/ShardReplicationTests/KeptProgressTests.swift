@@ -150,8 +150,12 @@ import WireCodec
         #expect(!ShardMember(world.nodes[0].replicator).isStalled(at: world.now))
     }
 
-    @Test func `a primary whose log was cut does not overwrite a replica that has more`() {
+    @Test(arguments: FeatureLevel.all)
+    func `a primary whose log was cut does not overwrite a replica that has more`(
+        level: FeatureLevel
+    ) {
         let world = ShardWorld(nodes: 3)
+        for node in world.nodes { node.replicator.store.log.withBacklog { $0.level = level } }
         world.lead(0, since: 1)
         #expect(world.converge(0))
         world.silent = [1]
@@ -167,16 +171,6 @@ import WireCodec
         #expect(world.nodes[2].replicator.hasPrimaryLostKeys)
         world.lead(2, since: 3)
         #expect(!world.nodes[2].replicator.hasPrimaryLostKeys)
-    }
-
-    /// A replica recognises the refusal by its text, also during an upgrade.
-    @Test func `a primary that has lost keys says so in the words of the first release`() {
-        let text = """
-            the primary has lost keys that this replica still has; to keep them, promote the \
-            replica with an unsafe failover; to discard them, stop the replica, move the 'keys' \
-            directory out of its data directory, and restart it
-            """
-        #expect(LinkEnd.primaryLostKeys.farewell == text)
     }
 
     @Test func `a part of a copy is not served without a disk either`() {

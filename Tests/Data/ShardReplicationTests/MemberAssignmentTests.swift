@@ -42,6 +42,18 @@ import WireCodec
         #expect(position(of: member, primarySince: 4) == nil)
     }
 
+    @Test func `the journal has the level of the last assignment`() {
+        let member = Member(TestNode(1, boot: 1, backlog: 30_000).replicator)
+        var asked = assignment(.primary(isFollowed: true), since: 1, as: 1)
+        var batch = StoreJournal.Batch()
+        for level in FeatureLevel.all {
+            asked.level = level
+            member.follow(asked, at: now)
+            _ = member.replicator.store.log.takeJournal(&batch)
+            #expect(batch.level == level)
+        }
+    }
+
     // MARK: Released replicas
 
     /// Node 1 has the key of node 0.

@@ -8,6 +8,7 @@ import Keyspace
 import NodeDriver
 import RDBFormat
 import RaftConsensus
+import TestKit
 import Testing
 
 @testable import ShardReplication

@@ -11,9 +11,9 @@ extension Draw {
                     \.durability,
                     ClusterSettings.Durability.allCases.randomElement(
                         using: &generator)!))
-        case 0: .form(founder: someNode(state), address: address(int(1...9)))
+        case 0: .found(founder: someNode(state), address: address(int(1...9)), at: .oldest)
         case 1, 2, 3:
-            .addNode(
+            .admitNode(
                 NodeAdmission(
                     id: someNode(state), address: address(int(1...9)),
                     slots: bool() ? SlotSet() : slots(), nonce: UInt64(int(0...1))))

@@ -1,4 +1,5 @@
 import EmberCluster
+import TestKit
 import Testing
 
 /// A cluster with the log that made it: each command is applied at the next index.
@@ -32,6 +33,12 @@ struct Journal {
         return state.apply(command, at: index)
     }
 
+    @discardableResult
+    mutating func apply(_ step: SetupStep) -> ApplyOutcome {
+        index += 1
+        return state.apply(step, at: index)
+    }
+
     mutating func assign(_ slots: SlotSet, to number: Int) -> ApplyOutcome {
         apply(.assignSlots([SlotAssignment(shard: shard(number), slots: slots)]))
     }
@@ -43,6 +50,10 @@ struct Journal {
         #expect(apply(command) == .changed, sourceLocation: location)
     }
 
+    mutating func expectChange(_ step: SetupStep, at location: SourceLocation = #_sourceLocation) {
+        #expect(apply(step) == .changed, sourceLocation: location)
+    }
+
     /// The command is refused for this reason, or finds its work done, and leaves no trace.
     mutating func expect(
         _ outcome: ApplyOutcome, of command: ClusterCommand,
@@ -51,6 +62,20 @@ struct Journal {
         let before = state
         #expect(apply(command) == outcome, sourceLocation: location)
         #expect(state == before, "the state moved", sourceLocation: location)
+    }
+
+    mutating func expect(
+        _ outcome: ApplyOutcome, of step: SetupStep, at location: SourceLocation = #_sourceLocation
+    ) {
+        let before = state
+        #expect(apply(step) == outcome, sourceLocation: location)
+        #expect(state == before, "the state moved", sourceLocation: location)
+    }
+
+    mutating func expectRefusal(
+        _ error: ClusterError, of step: SetupStep, at location: SourceLocation = #_sourceLocation
+    ) {
+        expect(.refused(error), of: step, at: location)
     }
 
     mutating func expectRefusal(

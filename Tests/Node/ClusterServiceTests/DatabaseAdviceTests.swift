@@ -2,6 +2,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import GossipProtocol
+import TestKit
 import Testing
 
 /// A cluster with databases advises nothing that it refuses.

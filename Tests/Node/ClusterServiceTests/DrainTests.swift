@@ -2,6 +2,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import GossipProtocol
+import TestKit
 import Testing
 
 @Suite struct DrainTests {

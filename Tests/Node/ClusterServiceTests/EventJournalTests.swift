@@ -3,6 +3,7 @@ import ClusterEngine
 import EmberCluster
 import GossipProtocol
 import RaftConsensus
+import TestKit
 import Testing
 
 @Suite struct EventJournalTests {

@@ -1,6 +1,7 @@
 import ClusterEngine
 import EmberCluster
 import GossipProtocol
+import TestKit
 import Testing
 
 @testable import ClusterService

@@ -1,4 +1,5 @@
 import EmberCluster
+import TestKit
 import Testing
 
 /// Lists, pages, filters and references. The rules hold for every operation of the contract.

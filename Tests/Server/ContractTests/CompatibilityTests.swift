@@ -10,7 +10,8 @@ struct CompatibilityTests {
         let present = Baseline(try Contract.load())
         let names = try FileManager.default.contentsOfDirectory(
             atPath: Repository.url(Self.fixtures).path)
-        let releases = names.filter { $0.first?.isNumber == true }
+        // A directory that is named after a commit has only stored data.
+        let releases = names.filter { $0.first?.isNumber == true && $0.contains(".") }
         #expect(releases.contains("0.8.0"))
         for release in releases {
             let frozen = try Contract(reading: "\(Self.fixtures)/\(release)/openapi.json")

@@ -1,5 +1,6 @@
 import APIDocuments
 import EmberCluster
+import TestKit
 import Testing
 
 @Suite struct KeyOperationDocumentTests {

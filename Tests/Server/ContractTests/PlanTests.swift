@@ -1,6 +1,7 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import TestKit
 import Testing
 
 /// The dry runs, over the stub's view: three shards own slots 0-15999, 16300-16383 are in
@@ -115,7 +116,7 @@ struct PlanTests {
 
     @Test func `a bootstrap of a new cluster spreads the slots`() throws {
         var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
-        let form = ClusterCommand.form(founder: nodes[0], address: StubCluster.address(0))
+        let form = SetupStep.form(founder: nodes[0], address: StubCluster.address(0))
         #expect(state.apply(form, at: 1) == .changed)
         let manifest = BootstrapManifest(nodes: [target(0), target(8), target(9)])
         let plan = try ClusterService.planBootstrap(

@@ -2,6 +2,7 @@ import ClusterEngine
 import EmberCluster
 @testable import HTTPAdapter
 import HTTPServer
+import TestKit
 import Testing
 
 /// When a read waits, and what it shows.

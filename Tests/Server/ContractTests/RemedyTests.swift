@@ -1,6 +1,7 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import TestKit
 import Testing
 
 /// Every change that a finding offers works in the state that has raised the finding.

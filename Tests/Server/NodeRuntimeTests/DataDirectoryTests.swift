@@ -10,7 +10,6 @@ import Testing
 import WireCodec
 
 @Suite struct DataDirectoryTests {
-    private static let outdated = FeatureLevel(number: 6, release: "0.6.0")
     private let directory: TemporaryDirectory
 
     init() throws { directory = try TemporaryDirectory() }
@@ -28,43 +27,18 @@ import WireCodec
         #expect(try DataDirectory(directory("b")).start().identity != first.identity)
     }
 
-    @Test func `a directory below the oldest level is refused with the way, and stays`() throws {
+    @Test func `a directory of an unknown level is refused, and stays as it is`() throws {
         var stored = try DataDirectory(directory("a")).start()
-        stored.level = Self.outdated
         let data = try DataDirectory(directory("a"))
         let file = AtomicFile("identity", on: data.root, version: 2)
-        try file.write(stored)
-        let error = #expect(throws: LogError.unknownLevel(Self.outdated)) { try data.start() }
-        #expect(error?.description.contains("outdated format of feature level 6") == true)
-        #expect(try file.read() == stored)
-    }
-
-    @Test(arguments: [FeatureLevel.unnamed, FeatureLevel(number: 6, release: "0.6.0")])
-    func `a log that began at an outdated level is refused, also after a rise`(level: FeatureLevel)
-        throws
-    {
-        let data = try DataDirectory(directory("a"))
-        let founder = try data.start().identity.node
-        var log = try data.openLog(generation: 1).log
-        let first: ClusterCommand =
-            level == .unnamed
-            ? .form(founder: founder, address: .none)
-            : .found(founder: founder, address: .none, at: level)
-        let commands: [ClusterCommand] = [first, .raiseLevel(.oldest, seen: 1)]
-        let entries = commands.enumerated().map { position, command in
-            RaftEntry(
-                index: LogIndex(UInt64(position + 1)), term: Term(1), payload: .command(command),
-                byteCount: 90)
+        for number in [FeatureLevel.oldest.number - 1, FeatureLevel.highest.number + 1] {
+            stored.level = FeatureLevel(number: number, release: "other")
+            try file.write(stored)
+            let error = #expect(throws: LogError.self) { try data.start() }
+            #expect(error?.description.contains("feature level \(number)") == true)
+            #expect(error?.description.contains("damaged") == false)
+            #expect(try file.read() == stored)
         }
-        log.append(
-            RaftWrite(
-                token: WriteToken(1), hardState: HardState(term: Term(1)), snapshot: nil,
-                truncateFrom: nil, entries: entries, messagesAfterFlush: []))
-        try log.flush()
-        let error = #expect(throws: LogError.unknownLevel(level)) {
-            _ = try data.openLog(generation: 1)
-        }
-        #expect(error?.description.contains("emberctl restore --on-conflict replace") == true)
     }
 
     /// A directory whose log is a snapshot of that level, followed by `extra` bytes.
@@ -89,13 +63,6 @@ import WireCodec
         let data = try withSnapshot(at: .highest, extra: [255, 255])
         let error = #expect(throws: LogError.self) { _ = try NodeRuntime.open(data, log: quietLog) }
         #expect(error?.description.contains("start the version that wrote it") == true)
-    }
-
-    @Test func `a snapshot of an outdated level is refused`() throws {
-        let data = try withSnapshot(at: Self.outdated)
-        #expect(throws: LogError.unknownLevel(Self.outdated)) {
-            _ = try data.openLog(generation: 1)
-        }
     }
 
     @Test func `parents are made, and a second process is refused with a reason`() throws {

@@ -8,6 +8,7 @@ import LuaSandbox
 import RESPCodec
 import RaftConsensus
 import ShardReplication
+import TestKit
 
 /// The data path of a lone primary with one client. Its limits are low, and its clocks count steps,
 /// so a case takes the same course on every machine.

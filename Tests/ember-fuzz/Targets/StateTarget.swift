@@ -17,9 +17,9 @@ enum StateTarget: FuzzTarget {
         let original = draw.state().wireBytes
         for _ in 0..<8 {
             let bytes = random.chance(20) ? original : mutator.mutate(original)
-            guard let (state, hasSkippedFields) = try? read(bytes) else { continue }
+            guard let (state, hasOtherLayout) = try? read(bytes) else { continue }
             let again = state.wireBytes
-            guard hasSkippedFields || again == bytes else {
+            guard hasOtherLayout || again == bytes else {
                 throw Flaw("state", bytes, writtenAs: again)
             }
             guard (try? ClusterBackup(state).state()) == state.withoutRequests else {
@@ -37,9 +37,9 @@ enum StateTarget: FuzzTarget {
     /// The state, and whether this version writes other bytes for it.
     private static func read(
         _ bytes: [UInt8]
-    ) throws(WireError) -> (state: ClusterState, hasSkippedFields: Bool) {
+    ) throws(WireError) -> (state: ClusterState, hasOtherLayout: Bool) {
         try WireReader.read(bytes) { (reader) throws(WireError) in
-            (try reader.value(), reader.hasSkippedFields)
+            (try reader.value(), reader.hasOtherLayout)
         }
     }
 

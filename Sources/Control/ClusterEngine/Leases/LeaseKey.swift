@@ -49,7 +49,7 @@ extension ClusterState {
         // The initial layout of a cluster can be ignored here, because it ends only the leases of
         // shards that have never had a slot.
         case .formation: return nil
-        case .form, .addNode, .updateNode, .assignSlots, .unassignSlots, .releaseSlots, .bumpEpoch,
+        case .updateNode, .assignSlots, .unassignSlots, .releaseSlots, .bumpEpoch,
             .seal, .unseal, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
             .readmitNode, .guarded, .admitNode, .arriveNode, .blockJob, .found, .announceTLS,
             .raiseLevel, .setInSync, .configure, .describeNode, .automate, .pauseSlots,

@@ -27,7 +27,7 @@ extension ClusterEngine {
     }
 
     /// Ends the process, because its binary does not know the level.
-    mutating func leave(over level: FeatureLevel) {
+    private mutating func leave(over level: FeatureLevel) {
         guard !local.hasLeft else { return }
         local.leave()
         outbox.log(.levelUnknown(level))

@@ -51,14 +51,6 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
             generation: try reader.counter("generation"),
             contact: try reader.optional("contact"))
         let epoch = BootEpoch(try reader.number("boot epoch", limit: Int(UInt32.max >> 1)))
-        guard reader.remaining > 0 else {
-            // A file that ends here has an old format. Return it with a special level, so that the
-            // node reports an old format instead of a damaged file.
-            boot = Boot(epoch: epoch, nonce: 0)
-            place = .unknown
-            level = .unnamed
-            return
-        }
         boot = Boot(epoch: epoch, nonce: try reader.uint32("boot nonce"))
         place = BootPlace(rawValue: try reader.uint64("place"))
         level = reader.remaining == 0 ? nil : try reader.value()

@@ -90,7 +90,22 @@ extension RestoreRequest: WireCodable {
         allowsEviction = filters & 16 != 0
         isOfPartialBackup = filters & 32 != 0
         onConflict = try reader.choice("on conflict")
-        closesSlots = try reader.bool("closes slots")
+        // Build 5dd1be41 has one Boolean fewer here. Its bytes never fit the present layout: they
+        // end too soon, or the length of the token's name stands where a Boolean is expected, or a
+        // letter of that name where its length is.
+        var ahead = self
+        let hasClosesSlots = reader.canRead { (reader) throws(WireError) in
+            _ = try reader.bool("closes slots")
+            try ahead.readExtras(from: &reader)
+        }
+        if !reader.isEarlierLayout(if: !hasClosesSlots) {
+            closesSlots = try reader.bool("closes slots")
+        }
+        try readExtras(from: &reader)
+    }
+
+    /// Reads what the restore brings back besides keys.
+    private mutating func readExtras(from reader: inout WireReader) throws(WireError) {
         takesUsers = try reader.bool("takes users")
         takesFunctions = try reader.bool("takes functions")
         takesSettings = try reader.bool("takes settings")

@@ -13,6 +13,9 @@ package import EmberCluster
 // Outage             shard, varint primary since, u8 kind, signed varint time
 // AutomationChange   u8 kind: 0 pause, 1 resume, 2 skip, 3 acknowledge, 4 report, 5 specify,
 //                    6 diagnose, 7 note failures, 8 adapt lease, 9 report keys; then its subject
+//
+// Build 5dd1be41 writes the sentinel ports without the flag of an optional, and no client address.
+// Its diagnoses lack the client problems, and its failures the stopped nodes.
 
 /// The byte limit of a text that names a client. A client's address is far shorter.
 private let clientByteLimit = 4_096
@@ -40,6 +43,11 @@ extension NodeDescription: WireCodable {
         if try reader.bool("is leaving") { isLeaving = try reader.bool("is leaving") }
         try reader.refuseDefaults("host label", !hasExtraFields)
         guard reader.remaining > 0 else { return }
+        // The present layout has 2 bytes here, or at least 6.
+        if reader.isEarlierLayout(if: reader.remaining == 4) {
+            sentinelPorts = try reader.value(as: SentinelPorts.self)
+            return
+        }
         sentinelPorts = try reader.optional("sentinel ports")
         clientAddress = try reader.optional("client address")
         try reader.refuseDefaults("sentinel ports", sentinelPorts == nil && clientAddress == nil)
@@ -159,15 +167,27 @@ extension AutomationChange: WireCodable {
                 try reader.list("impairments", limit: ClusterState.nodeLimit),
                 clocks: try reader.list("clocks", limit: ClusterState.nodeLimit),
                 links: try reader.list("cut links", limit: CutLink.countLimit),
-                clients: try reader.list("client problems", limit: ClusterState.nodeLimit))
+                clients: reader.endsEarly()
+                    ? [] : try reader.list("client problems", limit: ClusterState.nodeLimit))
         case 7:
             self = .noteFailures(
                 try reader.list("failing nodes", limit: ClusterState.nodeLimit),
-                stopped: try reader.list("stopped nodes", limit: ClusterState.nodeLimit),
+                stopped: reader.isEarlierLayout(if: reader.hasOnlyTimeLeft)
+                    ? [] : try reader.list("stopped nodes", limit: ClusterState.nodeLimit),
                 at: try reader.signedVarint("time"))
         case 8: self = .adaptLease(try reader.leaseLength())
         case 9: self = .reportKeys(try reader.value())
         case let kind: throw reader.error("automation change", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension WireReader {
+    /// Whether the rest of the record is a single time.
+    fileprivate var hasOnlyTimeLeft: Bool {
+        canRead { (reader) throws(WireError) in
+            _ = try reader.signedVarint("time")
+            try reader.finish()
         }
     }
 }

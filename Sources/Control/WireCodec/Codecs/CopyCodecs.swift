@@ -12,6 +12,8 @@ import EmberCluster
 //   export  host, uint16 port, node, varint boot, overwrites, uses TLS
 //   update  uint8 kind; 0: varint keys; 1: abilities; 2: phase, optional blocker; 3: cutover;
 //           4: comparison; 5: signed varint time
+//   step    runner, varint boot, uint8 kind; 0: phase; 1: status, signed varint time;
+//           2: node, varint boot
 
 private let nameByteLimit = 4_096
 
@@ -230,5 +232,47 @@ extension CopyRecord: WireCodable {
         cutover = try reader.value()
         abilities = try reader.optional("source abilities")
         comparison = try reader.optional("comparison")
+    }
+}
+
+extension RunnerStep: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(runner)
+        writer.varint(boot.rawValue)
+        switch action {
+        case .advance(let phase): writer.kind(0, phase)
+        case .end(let status, let time):
+            writer.kind(1, status)
+            writer.signedVarint(time)
+        case .move(let node, let boot):
+            writer.kind(2, node)
+            writer.varint(boot.rawValue)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let runner: NodeID = try reader.value()
+        let boot = Boot(rawValue: try reader.counter("boot"))
+        let action: Action
+        switch try reader.uint8("import step") {
+        case 0: action = .advance(try reader.value())
+        case 1: action = .end(try reader.value(), at: try reader.signedVarint("time"))
+        case 2: action = .move(to: try reader.value(), Boot(rawValue: try reader.counter("boot")))
+        case let kind: throw reader.error("import step", .unknownKind(UInt64(kind)))
+        }
+        self.init(action, by: runner, boot: boot)
+    }
+}
+
+extension WireReader {
+    /// Converts a snapshot of build 5dd1be41, which keeps the key count of an import in the record
+    /// of a migration.
+    mutating func moveImportCounts(in state: inout ClusterState) {
+        for record in state.jobRecords.migrations where state.jobs[record.id]?.importRequest != nil
+        {
+            hasOtherLayout = true
+            state.jobRecords.migrations[record.id] = nil
+            state.updateCopy(record.id) { $0.keyCount = record.movedKeyCount }
+        }
     }
 }

@@ -5,6 +5,8 @@ import EmberCluster
 //
 // Updates are kinds of commands, and share their numbers with `ClusterCommand+Records.swift`:
 //   44 steer          job id, options change
+//   45 count keys     job id, varint count; only from build 5dd1be41, and read as 74
+//   50 runner step    job id, runner step; only from build 5dd1be41
 //   70 steer key job  job id, step
 //   71 maintenance    job id, update
 //   72 archive job    job id, step
@@ -138,8 +140,6 @@ extension Job.Kind: WireCodable {
             var target: JoinTarget = try reader.value()
             target.replicaOf = try reader.value(as: ShardID.self)
             self = .join(kind == 21 ? target.takingOverAddress : target)
-        // The kind numbers 0 and 65 stay unused, because files from old versions have them with
-        // other layouts.
         case 63: self = .bootstrap(try reader.manifest(writesSpec: false))
         case 64: self = .bootstrap(try reader.manifest(writesSpec: true))
         case 66: self = .bootstrap(try reader.manifestOfDatabases())
@@ -221,6 +221,7 @@ extension Job.Update {
         switch self {
         case .migration(let change): command(44) { $0.value(change) }
         case .copy(let update): command(74) { $0.value(update) }
+        case .runnerStep(let step): command(50) { $0.value(step) }
         case .keyJob(let step): command(70) { $0.value(step) }
         case .maintenance(let update): command(71) { $0.value(update) }
         case .archive(let step): command(72) { $0.value(step) }
@@ -235,6 +236,10 @@ extension ClusterCommand {
     init(jobUpdate kind: UInt8, from reader: inout WireReader) throws(WireError) {
         switch kind {
         case 44: self = .steerMigration(try reader.value(), try reader.value())
+        case 45:
+            reader.hasOtherLayout = true
+            self = .updateCopy(try reader.value(), .count(try reader.keyCount()))
+        case 50: self = .updateJob(try reader.value(), .runnerStep(try reader.value()))
         case 70: self = .steerKeyJob(try reader.value(), try reader.value())
         case 71: self = .updateJob(try reader.value(), .maintenance(try reader.value()))
         case 72: self = .updateJob(try reader.value(), .archive(try reader.value()))

@@ -3,7 +3,7 @@ import EmberCluster
 // The byte layouts of maintenance windows: their requests, updates and records:
 //
 // MaintenanceRequest   scope, text owner, varint time to live in ms, bool ends on restart,
-//                    u8 tolerance, bool is of admin, list of processes
+//                    u8 tolerance, bool is of admin, list of processes (not in build 5dd1be41)
 // Scope              0 list of nodes | 1 text host | 2 text zone
 // MaintenanceUpdate  0 list of processes, time | 1 time
 // MaintenanceRecord  job id, varint request, varint renewal, time, optional grant
@@ -46,7 +46,7 @@ extension MaintenanceRequest: WireCodable {
         endsOnRestart = try reader.bool("ends on restart")
         tolerance = try reader.choice("tolerance")
         isOfAdmin = try reader.bool("is of admin")
-        processes = try reader.processes()
+        if !reader.endsEarly() { processes = try reader.processes() }
         if let flaw { throw reader.error("maintenance", .malformed("\(flaw)"), at: start) }
     }
 }

@@ -51,7 +51,7 @@ package struct SavedState: Hashable, Sendable {
         return try decoded().access.users[User.defaultName].map { $0.role != .admin } ?? false
     }
 
-    /// - Throws: ``ArchiveError/refused(_:)`` if its format is outdated, or of a newer release.
+    /// - Throws: ``ArchiveError/refused(_:)`` if this version does not know its format.
     package func decoded() throws(ArchiveError) -> ClusterState {
         do { return try ClusterState(wireBytes: bytes) } catch {
             throw .refused(

@@ -356,7 +356,7 @@ extension ArchiveLocation {
                     let index = try await self.index(in: folder, of: id, by: catalog.cluster)
                     catalog.relist(id, after: manifest, index)
                 } catch {
-                    if error.isRetryable { throw error }
+                    guard error.damagedObject != nil else { throw error }
                     catalog.relist(id, after: manifest, nil)
                 }
             }

@@ -14,6 +14,9 @@
 // The context is the last word of the object's name, the frame's position, and byte 5. It is also
 // authenticated with the encrypted bytes. So an object that is cut, reordered or renamed is
 // refused, and the folder of a backup can be copied elsewhere.
+//
+// Every version keeps this head and checksum. So a reader can tell a frame of another version from
+// one whose version byte is damaged. `FormatVersions.archive` lists the versions.
 
 import EmberCluster
 import RDBFormat
@@ -21,10 +24,10 @@ import RDBFormat
 struct Frame {
     static let headByteCount = 22
     private static let magic = Array("EMBA".utf8)
-    private static let version: UInt8 = 3
     /// The largest valid frame. The limit keeps a damaged length from causing a huge allocation.
     private static let byteLimit = 4 << 20
 
+    let version: Int
     let isLast: Bool
     private let key: UInt64
     private let plainByteCount: Int
@@ -42,9 +45,7 @@ struct Frame {
         guard head.starts(with: Self.magic), max(plain, stored) <= Self.byteLimit else {
             throw .damaged(name, "has changed since it was written")
         }
-        guard number(at: 4, count: 1) == UInt64(Self.version) else {
-            throw .damaged(name, "has changed, or was written by another release")
-        }
+        version = Int(number(at: 4, count: 1))
         isLast = number(at: 5, count: 1) == 1
         key = number(at: 6, count: 8)
         plainByteCount = plain
@@ -52,12 +53,12 @@ struct Frame {
     }
 
     static func encode(
-        _ plain: [UInt8], of name: String, at position: Int, isLast: Bool,
+        _ plain: [UInt8], of name: String, at position: Int, isLast: Bool, version: Int,
         with codec: any FrameCodec
     ) -> [UInt8] {
         let context = context(of: name, at: position, isLast: isLast)
         let (stored, key) = codec.encode(plain, context: context)
-        var bytes = magic + [version, isLast ? 1 : 0]
+        var bytes = magic + [UInt8(version), isLast ? 1 : 0]
         bytes.reserveCapacity(headByteCount + stored.count + 8)
         bytes.append(littleEndian: key)
         bytes.append(littleEndian: UInt32(plain.count))
@@ -69,7 +70,9 @@ struct Frame {
 
     /// - Parameter bytes: The whole frame, or all that the object has of it.
     func decode(
-        _ bytes: ArraySlice<UInt8>, of name: String, at position: Int, with codec: any FrameCodec
+        _ bytes: ArraySlice<UInt8>, of name: String, at position: Int,
+        knowing known: FormatVersions,
+        with codec: any FrameCodec
     ) throws(ArchiveError) -> [UInt8] {
         guard bytes.count == byteCount else { throw .damaged(name, "is truncated") }
         let context = Self.context(of: name, at: position, isLast: isLast)
@@ -77,6 +80,7 @@ struct Frame {
         let covered = bytes.dropLast(8)
         guard UInt64(littleEndianBytes: bytes.suffix(8)) == Self.checksum(of: covered, context)
         else { throw changed }
+        guard known.canRead(version) else { throw .unknownFormat(name, "version \(version)") }
         guard codec.accepts(key: key) else { throw .wrongKey(name, isEncrypted: key != 0) }
         let stored = Array(covered.dropFirst(Self.headByteCount))
         guard

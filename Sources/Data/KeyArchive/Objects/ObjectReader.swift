@@ -76,8 +76,15 @@ package final class ObjectReader {
 
     /// - Parameter bytes: Decoded bytes of this object. An error names the object.
     package func decode<Value: WireCodable>(_ bytes: [UInt8]) throws(ArchiveError) -> Value {
-        do { return try Value(wireBytes: bytes) } catch {
-            throw .damaged(name, "cannot be read by this release: \(error)")
+        let version = current?.frame.version ?? location.versions.newest
+        do {
+            return try WireReader.read(bytes) { (reader) throws(WireError) in
+                reader.version = version
+                return try reader.value()
+            }
+        } catch {
+            // The checksum was right, so the bytes are as they were written.
+            throw .unknownFormat(name, "\(error)")
         }
     }
 
@@ -90,7 +97,8 @@ package final class ObjectReader {
         guard bytes.count <= frame.byteCount else {
             throw .damaged(name, "has changed since it was written")
         }
-        let plain = try frame.decode(bytes, of: name, at: start, with: location.codec)
+        let plain = try frame.decode(
+            bytes, of: name, at: start, knowing: location.versions, with: location.codec)
         current = (start, frame, plain)
         return (frame, plain)
     }

@@ -104,9 +104,13 @@ package struct ObjectSizes: Sendable {
 
 /// An object store, together with the compression, encryption and sizes used for its objects.
 package struct ArchiveLocation: Sendable {
-    package let store: any ObjectStore
+    package var store: any ObjectStore
     package let codec: any FrameCodec
-    package let sizes: ObjectSizes
+    package var sizes: ObjectSizes
+    /// The versions of objects that this binary knows. The simulator adds an imaginary one.
+    package var versions = FormatVersions.archive
+    /// The feature level whose format new objects have; see ``writing(at:)``.
+    private(set) var level = FeatureLevel.oldest
 
     package init(
         _ store: any ObjectStore, codec: any FrameCodec, sizes: ObjectSizes = ObjectSizes()
@@ -114,6 +118,14 @@ package struct ArchiveLocation: Sendable {
         self.store = store
         self.codec = codec
         self.sizes = sizes
+    }
+
+    /// This location for a cluster of that level. Without this call, new objects have the oldest
+    /// format, which every member can read.
+    package func writing(at level: FeatureLevel) -> ArchiveLocation {
+        var location = self
+        location.level = level
+        return location
     }
 }
 
@@ -133,6 +145,16 @@ package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
     case wrongKey(String, isEncrypted: Bool)
     /// The work cannot succeed until an operator has done what the text says.
     case refused(String)
+
+    /// The error for an intact object that a newer or an older release has written. It is not
+    /// damage, so the object is neither replaced nor deleted.
+    static func unknownFormat(_ name: String, _ why: String) -> ArchiveError {
+        .refused(
+            """
+            the object \(name) has a format that this version cannot read (\(why)); use the \
+            version that wrote it
+            """)
+    }
 
     package var description: String {
         switch self {

@@ -39,7 +39,8 @@ package final class ObjectWriter {
     func endFrame(isLast: Bool = false) {
         guard isLast || !plain.isEmpty else { return }
         let frame = Frame.encode(
-            plain, of: name, at: byteCount, isLast: isLast, with: location.codec)
+            plain, of: name, at: byteCount, isLast: isLast,
+            version: location.versions.version(at: location.level), with: location.codec)
         stored += frame
         byteCount += frame.count
         plain.removeAll(keepingCapacity: true)
@@ -76,9 +77,9 @@ extension ArchiveLocation {
     ///
     /// - Throws: ``ArchiveError/exists(_:)``.
     package func create(_ name: String, with value: some WireCodable) async throws(ArchiveError) {
-        var sizes = sizes
-        sizes.partByteCount = .max
-        let writer = ObjectWriter(name, in: ArchiveLocation(store, codec: codec, sizes: sizes))
+        var whole = self
+        whole.sizes.partByteCount = .max
+        let writer = ObjectWriter(name, in: whole)
         writer.append(value.wireBytes)
         try await writer.finish()
     }

@@ -1,6 +1,8 @@
 // A replay keeps intermediate results on the node's own disk (see "The archive" in
 // KeyArchive/DESIGN.md). They only save work, so a disk without room is no error.
 
+import EmberCluster
+
 /// Makes temporary files on the node's local disk.
 package protocol ScratchDisk: Sendable {
     /// An empty file that goes away with its last reference, or with the process. Nil if the disk
@@ -69,7 +71,8 @@ package final class Spool {
         for start in stride(from: 0, to: record.count, by: Self.frameByteCount) {
             let plain = Array(record[start...].prefix(Self.frameByteCount))
             let frame = Frame.encode(
-                plain, of: Self.name, at: byteCount, isLast: false, with: codec)
+                plain, of: Self.name, at: byteCount, isLast: false,
+                version: FormatVersions.archive.newest, with: codec)
             guard byteCount + frame.count <= byteLimit, file.append(frame) else { return false }
             frames.append(byteCount..<byteCount + frame.count)
             byteCount += frame.count
@@ -84,7 +87,8 @@ package final class Spool {
         for range in records[index] {
             guard let bytes = file.read(range)?[...],
                 let plain = try? Frame(bytes, of: Self.name)
-                    .decode(bytes, of: Self.name, at: range.lowerBound, with: codec)
+                    .decode(
+                        bytes, of: Self.name, at: range.lowerBound, knowing: .archive, with: codec)
             else { throw .unavailable("the node cannot read a temporary file; check its disk") }
             if record.isEmpty { record = plain } else { record += plain }
         }

@@ -2,8 +2,7 @@
 /// connection or has stopped. An old value or an old `FLUSHALL` could then follow newer writes.
 ///
 /// So every connection of an import has the same name, and first closes the others of that name.
-/// It sends nothing else until it has both replies. An older node answers the second request with
-/// an error, and closes nothing.
+/// It sends nothing else until it has both replies.
 package enum TargetFence {
     /// A primary lets a connection of this name write to the slots that an import has closed.
     package static let name = "ember-import"

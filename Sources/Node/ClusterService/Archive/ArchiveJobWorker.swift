@@ -167,7 +167,8 @@ struct ArchiveJobWorker {
         part.revision = share.openRevision ?? state.revision
         part.keyspace = state.settings.keyspace
         let folder = ArchiveNames(of: state.id).backup(job.id, after: job.record.manifest)
-        let writer = PartWriter(part, of: share.slots, to: folder, in: archive.location)
+        let location = archive.location.writing(at: state.featureLevel)
+        let writer = PartWriter(part, of: share.slots, to: folder, in: location)
         let saved: BackupPart?
         do throws(ArchiveError) {
             try await export(share, to: writer) { () throws(ArchiveError) in

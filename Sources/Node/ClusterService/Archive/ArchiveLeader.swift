@@ -279,8 +279,9 @@ struct ArchiveLeader {
         next.advance(to: state, with: runs)
         next.writer = number
         next.time = time
-        try await addFinishedJobs(of: state, to: &next, at: archive.location)
-        try await addState(state, to: &next, at: archive.location)
+        let location = archive.location.writing(at: state.featureLevel)
+        try await addFinishedJobs(of: state, to: &next, at: location)
+        try await addState(state, to: &next, at: location)
         applyRetention(to: &next, for: state, at: retentionTime, in: archive)
         let age = Duration.milliseconds((time - last.time).magnitude)
         let isDue = state.archivesStreams && age >= idleInterval(from: last, to: next, in: state)
@@ -288,10 +289,9 @@ struct ArchiveLeader {
         // Check that the last manifest still exists. An emptied or unmounted location would
         // otherwise accept a manifest that lists objects which it does not have.
         if last.number > 0, !writer.isAdopted {
-            _ = try await archive.location.store.read(
-                last.names.manifest(last.number), from: 0, count: 1)
+            _ = try await location.store.read(last.names.manifest(last.number), from: 0, count: 1)
         }
-        try await archive.location.write(next)
+        try await location.write(next)
         writer.writtenAt = writer.passedAt
         try await record(next, in: archive, as: writer)
         writer.catalog = next

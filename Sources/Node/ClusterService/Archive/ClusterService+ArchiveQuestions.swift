@@ -64,7 +64,7 @@ extension ClusterService {
         let name = ArchiveNames(of: view.state.id).probe(
             control.randomNumber(), after: view.state.archive.summary.manifest)
         let location = try await withArchive { archive throws(ArchiveError) in
-            try await archive.location.writeProbe(name)
+            try await archive.location.writing(at: view.state.featureLevel).writeProbe(name)
             return archive.location
         }
         let answers = await survey(.archive(.probe(name)), of: view.state.nodes.map(\.id), in: view)

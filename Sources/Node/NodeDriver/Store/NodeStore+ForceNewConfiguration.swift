@@ -52,7 +52,7 @@ extension RecoveredLog<ClusterCommand> {
         do {
             return try ClusterState(after: entries, from: snapshot, of: cluster)
         } catch {
-            throw .unknownRecord(file: "the Raft snapshot", why: "\(error)")
+            throw .unknownFormat(file: "the Raft snapshot", why: "\(error)")
         }
     }
 }

@@ -51,16 +51,17 @@ package struct NodeStore<Files: NodeFiles> {
     /// that of the last process that is known not to have run beside a copy of this node.
     ///
     /// - Parameter highest: The highest feature level that this version knows.
-    /// - Throws: ``LogError/unknownLevel(_:)`` when the node's cluster is above it, or below
-    ///   ``FeatureLevel/oldest``. The directory stays as it is then.
+    /// - Throws: ``LogError/unknownLevel(_:)`` when the node's cluster is above it. The directory
+    ///   stays as it is then.
     package static func identify(
         on files: Files, at place: BootPlace, knowing highest: FeatureLevel,
         using generator: inout some RandomNumberGenerator
     ) throws(LogError) -> StoredIdentity {
         let found = try storedIdentity(on: files)
         if found == nil { try requireNoLog(on: files) }
-        if let level = found?.level, !(FeatureLevel.oldest...highest).contains(level) {
-            throw .unknownLevel(level)
+        if let level = found?.level, level > highest { throw .unknownLevel(level) }
+        if let level = found?.level, level < .oldest {
+            throw .unknownFormat(file: "identity", why: "feature level \(level.number)")
         }
         var stored =
             found
@@ -122,7 +123,6 @@ package struct NodeStore<Files: NodeFiles> {
             try files.logDirectory(generation: generation)
         }
         var (log, recovered) = try Log.open(on: directory, settings: files.logSettings)
-        if let level = recovered.firstLevel, level < .oldest { throw .unknownLevel(level) }
         let begun = try Mark.begun.generation(on: files)
         let distrusted = try Mark.distrusted.generation(on: files)
         recovered.isLost =
@@ -218,20 +218,6 @@ package struct NodeStore<Files: NodeFiles> {
 }
 
 extension RecoveredLog<ClusterCommand> {
-    /// The feature level (version of the cluster's formats) at which a replay of this log begins;
-    /// nil if the log names none yet.
-    ///
-    /// Entries had other results below ``FeatureLevel/oldest``. So a replay from there would lead
-    /// to another state than the other members have, even if the level has risen since.
-    fileprivate var firstLevel: FeatureLevel? {
-        if let snapshot { return ClusterState.level(ofSnapshot: snapshot.bytes) }
-        for entry in entries {
-            guard case .command(let command) = entry.payload else { continue }
-            if let level = command.foundingLevel { return level }
-        }
-        return nil
-    }
-
     /// The state that the engine starts from. If the log is lost, even a founder starts without
     /// voters. It must not elect itself again, because others may have joined its cluster.
     package func state(of identity: NodeIdentity) -> RecoveredState<ClusterCommand> {

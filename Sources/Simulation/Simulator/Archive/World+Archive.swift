@@ -59,7 +59,15 @@ extension World {
         copy.pageSize = .max
         for (name, bytes) in run.bucket.originals where isRepaired { copy.objects[name] = bytes }
         let store = SimObjectStore(world: self, bucket: copy)
-        return ArchiveLocation(store, codec: PlainCodec(), sizes: run.plan.sizes)
+        return location(in: store, sizes: run.plan.sizes, knowing: .upcoming)
+    }
+
+    private func location(
+        in store: SimObjectStore, sizes: ObjectSizes, knowing level: FeatureLevel
+    ) -> ArchiveLocation {
+        var location = ArchiveLocation(store, codec: PlainCodec(), sizes: sizes)
+        location.versions = FormatVersions.archive.known(at: level)
+        return location
     }
 
     // MARK: Processes
@@ -69,7 +77,7 @@ extension World {
         guard let run = storage.archive else { return }
         let store = SimObjectStore(world: self, bucket: run.bucket, process: node.processID)
         run.archives[node.index] = NodeArchive(
-            at: ArchiveLocation(store, codec: PlainCodec(), sizes: run.plan.sizes),
+            at: location(in: store, sizes: run.plan.sizes, knowing: node.highestLevel),
             url: "sim://bucket", stream: primaryStream(of: process, on: node),
             settings: run.plan.settings)
         run.recorder.observe(process, of: node)

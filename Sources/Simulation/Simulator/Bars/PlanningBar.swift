@@ -113,7 +113,9 @@ package struct PlanningBar {
     private mutating func addNode(_ number: Int) {
         let id = Self.id(number)
         let address = NodeAddress(host: "h\(number)", respPort: 1, httpPort: 2, busPort: 3)
-        apply(.addNode(NodeAdmission(id: id, address: address, slots: SlotSet(), nonce: id.high)))
+        let admission = NodeAdmission(id: id, address: address, slots: SlotSet(), nonce: id.high)
+        apply(.admitNode(admission))
+        apply(.arriveNode(id, nonce: id.high))
         apply(.labelNode(id, zone: AutopilotPlan.zoneNames[number % 3]))
         reports[id] = MemberReport(id: id, since: .zero)
     }

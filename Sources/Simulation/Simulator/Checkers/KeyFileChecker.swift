@@ -213,7 +213,8 @@ final class KeyFileChecker: Checker {
         var files = Files()
         var histories: HistoryChain?
         var offset: UInt64 = 0
-        _ = try? AppendOnlyLog.recover(on: disk, acceptsLoss: true) {
+        let settings = SimAppendOnlyLogThread.settings(of: node)
+        _ = try? AppendOnlyLog.recover(on: disk, settings: settings, acceptsLoss: true) {
             kind, body throws(LinkEnd) in
             if kind == .effects { offset += UInt64(body.count) }
             guard kind != .effects, kind != .copy else { return }

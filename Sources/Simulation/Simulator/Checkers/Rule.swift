@@ -122,6 +122,8 @@ package enum Rule: String, Sendable {
     case messageUnreadable
     /// The cluster has a feature level that the binary of a member does not know.
     case featureLevelTooHigh
+    /// A member's disk or the archive has a file in a format above the cluster's feature level.
+    case formatAboveLevel
 
     // MARK: Leases and threads
 

@@ -231,6 +231,11 @@ package final class SimDisk: Disk {
 
     // MARK: Steps
 
+    /// The first bytes of each file, by name. Unlike a read, this takes no time and cannot fail.
+    func heads(count: Int) -> [(name: String, bytes: ArraySlice<UInt8>)] {
+        names.sorted { $0.key < $1.key }.map { ($0.key, $0.value.cached.prefix(count)) }
+    }
+
     private func file(_ name: String, _ operation: DiskError.Operation) throws(DiskError) -> File {
         guard let file = names[name] else {
             throw DiskError(operation, file: name, reason: .failed(code: 2))

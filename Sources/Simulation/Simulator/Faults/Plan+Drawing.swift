@@ -335,7 +335,8 @@ extension Plan {
         clients.finalizeInterval = Int64(100 + random.below(400)) * 1_000_000
         let old = FeatureLevel.oldest.number
         let new = FeatureLevel.upcoming.number
-        let last = random.below(nodeCount)
+        let memberCount = nodeCount + replicaCount
+        let last = random.below(memberCount)
         func install(_ node: Int, _ level: Int, at milliseconds: Int) {
             schedule.add(
                 Fault(
@@ -343,15 +344,15 @@ extension Plan {
                     for: Self.drawDuration(50, 800, &random)))
         }
         for _ in 0..<6 {
-            let node = (last + 1 + random.below(nodeCount - 1)) % nodeCount
+            let node = (last + 1 + random.below(memberCount - 1)) % memberCount
             install(node, random.chance(600) ? new : old, at: random.below(7_000))
         }
         var at = 8_000
-        for offset in 1...nodeCount {
-            install((last + offset) % nodeCount, new, at: at)
+        for offset in 1...memberCount {
+            install((last + offset) % memberCount, new, at: at)
             at += 900 + random.below(500)
         }
-        for spare in nodeCount..<allNodes {
+        for spare in memberCount..<allNodes {
             if random.chance(700) { install(spare, new, at: random.below(3_000)) }
             for _ in 0..<2 {
                 let join = Int64(3_000 + random.below(at)) * 1_000_000

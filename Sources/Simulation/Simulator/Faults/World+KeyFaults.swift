@@ -89,7 +89,7 @@ extension World {
                 guard let replicator = node.process?.replicator else { continue }
                 if replicator.primary?.phase != .following,
                     replicator.assignment?.isPrimary == false,
-                    case .refused(LinkEnd.primaryLostKeys.farewell)? = replicator.ended.last?.end
+                    replicator.ended.last?.end == .primaryLostKeys
                 {
                     removeKeys(of: node)
                 } else if replicator.store.isDamaged {

@@ -271,10 +271,17 @@ package final class SimProcess {
 }
 
 extension FeatureLevel {
-    /// The level of an imaginary next release, which adds no format. Simulated operators install
-    /// it, so that the level can rise even while the product knows only one.
+    /// The level of an imaginary next release, which simulated operators install. It gives each
+    /// stored format another version.
     static let upcoming = FeatureLevel(number: highest.number + 1, release: "next")
 
     /// The levels that a simulated binary may know, ascending.
     static let simulated: [FeatureLevel] = all + [upcoming]
+}
+
+extension FormatVersions {
+    /// The versions that a simulated binary knows whose highest level is this one.
+    func known(at level: FeatureLevel) -> FormatVersions {
+        level >= .upcoming ? adding(from: .upcoming) : self
+    }
 }

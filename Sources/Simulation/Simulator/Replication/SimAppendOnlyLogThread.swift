@@ -41,8 +41,9 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
     private var rewritePauseMean: Int64 = 0
 
     /// Small segments and bases, so that a run has many.
-    private static var settings: AppendOnlyLogSettings {
+    static func settings(of node: SimNode) -> AppendOnlyLogSettings {
         var settings = AppendOnlyLogSettings()
+        settings.versions = FormatVersions.keyLog.known(at: node.highestLevel)
         settings.segmentByteLimit = 4_000
         settings.baseByteLimit = 10_000
         return settings
@@ -63,15 +64,18 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         flushedTime = world.time
         signature = JournalWriter(place: node.place, flushesFirst: flushing == .always)
         store.keyspace.takeRecovered(in: nil)
-        _ = try AppendOnlyLogMarker.reconcile(in: node.volume.root, withLogOn: disk)
-        let log = try Self.recover(store, from: disk, as: signature, node.acceptsKeyLoss)
+        let settings = Self.settings(of: node)
+        _ = try AppendOnlyLogMarker.reconcile(
+            in: node.volume.root, withLogOn: disk, knowing: settings.versions)
+        let log = try Self.recover(store, from: disk, as: signature, settings, node.acceptsKeyLoss)
         writer = AppendOnlyLogWriter(
-            log, at: store.offset, on: disk, flushesFirst: flushing == .always, Self.settings)
+            log, at: store.offset, on: disk, flushesFirst: flushing == .always, settings)
         store.disk = self
     }
 
     private static func recover(
-        _ store: SimStore, from disk: SimDisk, as writer: JournalWriter, _ acceptsLoss: Bool
+        _ store: SimStore, from disk: SimDisk, as writer: JournalWriter,
+        _ settings: AppendOnlyLogSettings, _ acceptsLoss: Bool
     ) throws(AppendOnlyLogError) -> AppendOnlyLog<SimDisk> {
         let recovered = try AppendOnlyLog.recover(
             on: disk, settings: settings, acceptsLoss: acceptsLoss
@@ -180,7 +184,8 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         world.trace(.disk, node, 6) { "the former keys are read again" }
         reload { () throws(AppendOnlyLogError) in
             store.beginRecovery()
-            return try Self.recover(store, from: disk, as: signature, false)
+            return try Self.recover(
+                store, from: disk, as: signature, Self.settings(of: node), false)
         }
     }
 

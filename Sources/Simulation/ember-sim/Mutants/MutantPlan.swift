@@ -43,6 +43,7 @@ enum MutantPlan {
         case .confirmedBeforeEcho, .topicsNotResent, .unsubscribeNotSent, .forwardedPerTopic:
             ["messages"]
         case .silenceTakenForUpgrade: ["versions"]
+        case .formatAboveLevel: ["stored-versions"]
         case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]
         case .unfitServesOn: ["wrong-topology", "copies", "old-disk"]
         case .engineSpeaksForThreads: ["slots-return", "stale-reads"]

@@ -86,11 +86,13 @@ struct Backup: ParsableCommand {
             guard let directory else { return try startInArchive(with: client) }
             let location = try keys.location(of: directory)
             let backup = try BackupWriter.write(to: directory) {
-                let index = try collect(from: client, into: location)
+                let (index, level) = try collect(from: client, into: location)
                 let backup = try PartsBackup(
                     index, of: BackupFolder(), in: location, named: directory)
                 try Interrupt.check()
-                _ = try blocking { try await location.write(index, to: BackupFolder()) }
+                _ = try blocking {
+                    try await location.writing(at: level).write(index, to: BackupFolder())
+                }
                 return backup
             }
             try BackupSummary(backup.manifest, in: directory).show(as: options.output, "Backed up")
@@ -110,8 +112,9 @@ struct Backup: ParsableCommand {
                 .start(with: client, change, follow, output: options.output)
         }
 
+        /// - Returns: The backup's index, and the feature level whose format its files have.
         private func collect(from client: APIClient, into location: ArchiveLocation) throws
-            -> BackupIndex
+            -> (index: BackupIndex, level: FeatureLevel)
         {
             let start = NodeClock.wallMilliseconds()
             try client.topology()
@@ -125,13 +128,13 @@ struct Backup: ParsableCommand {
             let topology: TopologyDocument = try client.get("/v1/topology", query: fresh)
             try requireOwners(in: topology)
             var collector = KeyCollector(
-                topology, of: state.settings.keyspace, client: client, location: location,
-                parallel: parallel,
+                topology, of: state.settings.keyspace, client: client,
+                location: location.writing(at: state.featureLevel), parallel: parallel,
                 timeout: stallTimeout.duration)
             index.parts = try collector.run()
             index.startedAt = start
             index.finishedAt = NodeClock.wallMilliseconds()
-            return index
+            return (index, state.featureLevel)
         }
 
         /// The first read that needs the role and a leader.

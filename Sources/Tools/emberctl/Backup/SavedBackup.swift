@@ -82,7 +82,7 @@ extension KeyFileOption {
         }
         guard !names.contains(BackupManifest.fileName) else {
             throw CommandError(
-                "\(path) contains RDB files, so it is an export or a backup in an outdated format",
+                "\(path) contains RDB files, so it is an export, and not a backup",
                 hint: "use a directory that 'emberctl backup create' has written, or run "
                     + "'emberctl import' with --file for each RDB file"
             )

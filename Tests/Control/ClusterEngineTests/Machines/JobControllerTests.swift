@@ -1,5 +1,6 @@
 @testable import ClusterEngine
 import EmberCluster
+import TestKit
 import Testing
 import WireCodec
 

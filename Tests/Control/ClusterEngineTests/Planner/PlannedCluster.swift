@@ -2,6 +2,7 @@
 @testable import EmberCluster
 import GossipProtocol
 import RaftConsensus
+import TestKit
 import Testing
 
 /// A cluster as the planner sees it, without engines. Steps go through the real log, and their
@@ -120,7 +121,9 @@ struct PlannedCluster {
     mutating func addSpare(in zone: Character) -> Int {
         let id = Self.id(nodeCount)
         let address = NodeAddress(host: "h\(nodeCount)", respPort: 1, httpPort: 2, busPort: 3)
-        apply(.addNode(NodeAdmission(id: id, address: address, slots: SlotSet(), nonce: id.high)))
+        let admission = NodeAdmission(id: id, address: address, slots: SlotSet(), nonce: id.high)
+        index += 1
+        _ = state.apply(.addNode(admission), at: index)
         apply(.labelNode(id, zone: String(zone)))
         reports[id] = MemberReport(id: id, since: .zero)
         nodeCount += 1

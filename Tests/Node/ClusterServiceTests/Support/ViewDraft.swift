@@ -2,6 +2,7 @@ import ClusterEngine
 import EmberCluster
 import GossipProtocol
 import RaftConsensus
+import TestKit
 
 /// Builds a view for a test. Nodes, their shards and their Raft members are numbered from 1.
 struct ViewDraft {
@@ -89,6 +90,14 @@ struct ViewDraft {
         let entry = position
         defer { history?.record(state, at: entry, time: 7) }
         return state.apply(command, at: applied)
+    }
+
+    @discardableResult
+    mutating func apply(_ step: SetupStep) -> ApplyOutcome {
+        applied += 1
+        let entry = position
+        defer { history?.record(state, at: entry, time: 7) }
+        return state.apply(step, at: applied)
     }
 
     var position: LogPosition { LogPosition(index: LogIndex(applied), term: Term(1)) }

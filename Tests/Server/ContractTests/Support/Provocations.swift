@@ -2,6 +2,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import GossipProtocol
+import TestKit
 
 /// Brings a stub cluster into each state that `/v1/cluster/findings` reports.
 struct Provocation {

@@ -4,6 +4,7 @@ import EmberCluster
 import GossipProtocol
 import RaftConsensus
 import Synchronization
+import TestKit
 
 /// A cluster of four nodes as its first member, the leader, sees it: two alive, one suspect, and
 /// one dead that serves nothing. Changes are applied to the state at once, as one log would; jobs
@@ -112,7 +113,7 @@ final class StubCluster: ControlPlane {
                     members: Self.nodeIDs.map {
                         .init(node: $0, level: Self.nextLevel.number)
                     },
-                    levels: FeatureLevel.all + [Self.nextLevel],
+                    levels: FeatureLevel.all.filter { $0 <= Self.nextLevel },
                     seen: state.withLock { $0.view.raft.applied.rawValue }))
         case .query(.moves, _): return .primaries(.moves(Self.moveStatuses))
         case .query(.room, let shards):
@@ -225,10 +226,17 @@ final class StubCluster: ControlPlane {
 
     @discardableResult
     func apply(_ command: ClusterCommand) -> EngineAnswer {
+        commit { $0.apply(command, at: $1) }
+    }
+
+    @discardableResult
+    func apply(_ step: SetupStep) -> EngineAnswer { commit { $0.apply(step, at: $1) } }
+
+    private func commit(_ change: (inout ClusterState, Revision) -> ApplyOutcome) -> EngineAnswer {
         state.withLock { state in
             let revision = state.view.raft.applied.rawValue + 1
             var cluster = state.view.state
-            let outcome = cluster.apply(command, at: revision)
+            let outcome = change(&cluster, revision)
             state.history.record(cluster, at: Self.entry(revision), time: Self.created)
             state.view = Self.view(
                 cluster, applied: revision, members: state.view.members, raft: state.view.raft
@@ -259,8 +267,8 @@ extension StubCluster {
         return ReportAnswer(node: node, report: report, clockOffset: 0...1)
     }
 
-    /// All nodes run an imaginary next release, so the level can rise.
-    static let nextLevel = FeatureLevel(number: 8, release: "0.9.0")
+    /// The state has the oldest level, and all nodes know this one, so the level can rise.
+    static let nextLevel = FeatureLevel.eighth
 
     /// Three shards share the slots; the last 384 have no owner, and 16300-16383 were just taken
     /// from the third.
@@ -270,11 +278,11 @@ extension StubCluster {
             let outcome = state.apply(command, at: index)
             precondition(outcome == .changed, "the stub's entry \(index): \(outcome)")
         }
-        apply(.form(founder: nodeIDs[0], address: address(0)), at: 1)
+        _ = state.apply(.form(founder: nodeIDs[0], address: address(0)), at: 1)
         for position in 1...3 {
             let admission = NodeAdmission(
                 id: nodeIDs[position], address: address(position), slots: SlotSet(), nonce: 5)
-            apply(.addNode(admission), at: UInt64(1 + position))
+            _ = state.apply(.addNode(admission), at: UInt64(1 + position))
         }
         apply(
             .assignSlots([
