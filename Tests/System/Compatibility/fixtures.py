@@ -1,4 +1,5 @@
-"""What the recorder and the tests share. The directory of each release has:
+"""What the recorder and the tests share. The directory of each release has these files. One that
+is named after a commit has only tarballs.
 
     openapi.json       the contract, for CompatibilityTests and the generated client
     values.yaml        the default values of the Helm chart, for test_chart.py
@@ -9,26 +10,52 @@
         backup/          a backup in a directory
         secrets/         its credentials, which protect nothing else
         expected.json    the replies that it gave, so that tests do not depend on today's recorder
+    SCENARIO-log.tar.xz, SCENARIO-snapshot.tar.xz
+                       the files of a cluster after one of the scenarios, as recording.py describes:
+        nodes/N/         the data directory of each node after a crash
+        archive/, backup/, secrets/, expected.json
 """
 
 import json
 import pathlib
 import re
+import secrets
+import tarfile
 
 from Tests.System.Support.tools import REPOSITORY, product, run
 
-HERE = pathlib.Path(__file__).parent
+HERE = pathlib.Path(__file__).resolve().parent
 # Oldest first.
-RELEASES = sorted(HERE.glob("[0-9]*"), key=lambda path: [*map(int, path.name.split("."))])
+RELEASES = sorted(HERE.glob("[0-9]*.*"), key=lambda path: [*map(int, path.name.split("."))])
 KEYSPACES = "slots", "databases"
+# The directories of the releases, and those that are named after a commit.
+BUILDS = sorted(HERE.glob("[0-9]*"))
 
 
 def node_settings(files):
     """The settings of a node that uses the archive and the secrets of an unpacked fixture."""
-    return {"archive_url": files / "archive",
-            "archive_key_file": files / "secrets/archive-key",
-            "cluster_secret_file": files / "secrets/cluster-secret",
-            "bootstrap_token_file": files / "secrets/bootstrap-token"}
+    secret_files = {f"{path.name.replace('-', '_')}_file": path
+                    for path in (files / "secrets").iterdir()}
+    return {"archive_url": files / "archive"} | secret_files
+
+
+def create_secrets(files, is_encrypted=True):
+    for name in ("archive", "secrets"):
+        (files / name).mkdir(parents=True)
+    for name in ("cluster-secret", "bootstrap-token", *["archive-key"] * is_encrypted):
+        (files / "secrets" / name).touch(0o600)
+        (files / "secrets" / name).write_text(secrets.token_hex(32))
+
+
+def without_owner(entry):
+    entry.uid = entry.gid = 0
+    entry.uname = entry.gname = "root"
+    return entry
+
+
+def pack(files, tarball):
+    with tarfile.open(tarball, "x:xz", preset=9) as packed:
+        packed.add(files, ".", filter=without_owner)
 
 
 def replies(node, commands):

@@ -10,6 +10,7 @@ import shutil
 import pytest
 
 from Tests.System.Compatibility.fixtures import (
+    BUILDS,
     KEYSPACES,
     RELEASES,
     emberctl_commands,
@@ -31,14 +32,20 @@ def release(request):
     return request.param
 
 
+@pytest.fixture(params=[path for path in BUILDS if (path / "slots.tar.xz").exists()],
+                ids=lambda path: path.name)
+def build(request):
+    return request.param
+
+
 @pytest.fixture(params=KEYSPACES)
 def keyspace(request):
     return request.param
 
 
 @pytest.fixture
-def files(release, keyspace, tmp_path):
-    shutil.unpack_archive(release / f"{keyspace}.tar.xz", tmp_path)
+def files(build, keyspace, tmp_path):
+    shutil.unpack_archive(build / f"{keyspace}.tar.xz", tmp_path)
     return tmp_path
 
 
