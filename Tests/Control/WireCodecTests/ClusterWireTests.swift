@@ -17,8 +17,8 @@ import WireSpecimens
             Set(values.map { $0.wireBytes[0] }).sorted()
         }
         #expect(
-            kinds(draw.commands()) == Array(0...17) + Array(22...24) + Array(31...44)
-                + Array(46...49) + Array(51...55)
+            kinds(draw.commands()) == Array(2...17) + Array(22...24) + Array(31...44)
+                + Array(46...55)
                 + [57, 59, 61, 68, 70, 71, 72, 73, 74, 80, 81, 82, 90])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...9))
         #expect(

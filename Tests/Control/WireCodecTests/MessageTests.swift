@@ -15,8 +15,9 @@ struct MessageTests {
 
     @Test(arguments: 0..<4 as Range<UInt64>)
     func `every truncation is refused, and so is a byte too many`(seed: UInt64) {
-        // These leave out their last fields if those have their defaults.
-        let open = ["bus reply settled", "cluster node", "bus request preview"]
+        // These leave out their last fields if those have their defaults. Question 7 may end with a
+        // restore, whose earlier layout is a byte shorter.
+        let open = ["bus reply settled", "cluster node", "bus request preview", "question 7"]
         for specimen in specimens(seed: seed) {
             let isOpen = open.contains(specimen.name)
             for count in specimen.bytes.indices {

@@ -60,10 +60,11 @@ import Testing
         let second = NodeID(high: 2, middle: 0, low: 0)
         let high = SlotSet([SlotRange(start: 8_192, end: 16_383)!])
         let other = NodeAddress(host: "h", respPort: 4, httpPort: 5, busPort: 6)
+        let first = try #require(state.shards.first).id
         let admission = NodeAdmission(id: second, address: other, slots: SlotSet(), nonce: 1)
         #expect(state.apply(.addNode(admission), at: 3) == .changed)
         let commands: [ClusterCommand] = [
-            .unassignSlots(high, from: nil), .releaseSlots(state.shards.first!.id, upTo: 4),
+            .unassignSlots(high, from: nil), .releaseSlots(first, upTo: 4),
             .assignSlots([SlotAssignment(shard: ShardID(ofFirstPrimary: second), slots: high)]),
         ]
         for (number, command) in commands.enumerated() {

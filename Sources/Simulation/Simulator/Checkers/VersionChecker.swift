@@ -4,8 +4,8 @@ import WireCodec
 
 /// Versions live together (see "Versions" in EmberCluster/DESIGN.md). No node is sent what its
 /// binary cannot read. No node finds its cluster above the levels that its binary knows. No file
-/// has a format that a binary of the cluster's level cannot read. That the level rises in the end is
-/// a condition of convergence (`notConverged`).
+/// has a format that a binary of the cluster's level cannot read. That the level rises in the end
+/// is a condition of convergence (`notConverged`).
 final class VersionChecker: Checker {
     /// Whether a member has applied the rise to the imaginary next level.
     private var hasRisen = false
