@@ -126,7 +126,7 @@ def recoveries(cluster):
         cluster.finish(recover_shard(cluster, shard, source), 120)
     cluster.mark_keys()
     job = recover_shard(cluster, shards[2], "upload")
-    wait_until(lambda: cluster.get("/v1/topology").get("closed_slots"), "closed slots", 60)
+    cluster.await_phase(job, "awaiting_upload")
     cluster.leave_unfinished(job)
     yield
 
