@@ -184,6 +184,23 @@ def run_visibly(*words, cwd=None, **environment):
     return execute(command(words), cwd=cwd, env=os.environ | environment).returncode == 0
 
 
+def swift_tests(pattern, **environment):
+    """Whether the Swift tests that match the pattern pass on our programs, and their output.
+
+    It uses the test runner beside EMBER_NODE. Without one, deploy/test builds all Swift tests.
+    """
+    words = [REPOSITORY / "deploy/test"]
+    if runner := prebuilt("ember-clusterPackageTests.xctest"):
+        require("curl", "jq", "openssl", "prometheus", "redis-cli", "redis-server")
+        words = [runner, "--testing-library", "swift-testing", "--no-parallel"]
+    # The `production` build has no test runner, so only the programs come from the chosen variant.
+    result = attempt(*words, "--filter", pattern, EMBER_NODE=str(product("ember-node")),
+                     BUILD_VARIANT="shared", NO_COLOR="1", **environment)
+    output = result.stderr + result.stdout
+    # The runner also reports success if the pattern matches nothing.
+    return result.returncode == 0 and bool(re.search("Test run with [1-9]", output)), output
+
+
 def redis_server():
     return os.environ.get("REDIS") or "redis-server"
 
