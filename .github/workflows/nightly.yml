@@ -47,6 +47,14 @@ jobs:
             .build/variants/*/repositories
             .build/venv*
           key: ${{ matrix.part }}-${{ hashFiles('Package.swift', 'deploy/*/*.txt', '.ci/*.txt') }}
+      # The builds of earlier commits link to the Swift runtime of the image.
+      - if: matrix.part == 'operations'
+        run: mkdir -p .build && swift --version >.build/swift.txt
+      - if: matrix.part == 'operations'
+        uses: actions/cache@v4
+        with:
+          path: .build/releases
+          key: releases-${{ hashFiles('.build/swift.txt', 'Tests/System/Upgrade/builds.py') }}
       - run: .ci/nightly "$PART"
       - name: Show the result
         if: ${{ !cancelled() && hashFiles('.build/nightly-results.txt') != '' }}

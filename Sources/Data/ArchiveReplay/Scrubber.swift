@@ -42,6 +42,8 @@ package final class Scrubber {
     /// Those of the running check.
     private var suspects: [String] = []
     private var samples: [Sample] = []
+    /// The error of the last object with an unknown format that the running check has skipped.
+    private var skipped: ArchiveError?
     /// The sizes at which states were read, by name. Manifests do not have them.
     private var stateSizes: [String: Int] = [:]
     /// How many bytes more than the manifest says the intact segments of a run have. A retried
@@ -58,6 +60,7 @@ package final class Scrubber {
     /// - Parameters:
     ///   - suspects: The names of objects that somebody has failed to read.
     ///   - isDue: The objects that it chooses are left for ``readNext()``.
+    /// - Throws: ``ArchiveError/unknownFormat(_:_:)`` only after all other objects are checked.
     package func check(
         _ recorded: Catalog, suspecting suspects: [String] = [],
         sampling isDue: Selection = { _ in false }
@@ -67,6 +70,7 @@ package final class Scrubber {
             throw .unavailable("the archive's latest manifest is missing or damaged")
         }
         self.suspects = suspects
+        skipped = nil
         report.forget(unlistedIn: recorded)
         surpluses = surpluses.filter { report.runs[$0.key] != nil }
         var catalog = recorded
@@ -74,6 +78,7 @@ package final class Scrubber {
         try await checkStates(of: catalog, sampling: isDue)
         try await checkBackups(of: catalog, sampling: isDue)
         try await checkRuns(of: catalog, sampling: isDue)
+        if let skipped { throw skipped }
     }
 
     /// Whether ``readNext()`` has work.
@@ -98,6 +103,7 @@ package final class Scrubber {
             }
         } catch {
             if error.damagedObject != nil { return (0, error) }
+            if case .unknownFormat = error { throw error }
             samples.append(sample)
             throw error
         }
@@ -175,11 +181,20 @@ package final class Scrubber {
             try await reads()
             return nil
         } catch {
-            guard let object = error.damagedObject else { throw error }
+            guard let object = error.damagedObject else {
+                try skipUnknownFormat(error)
+                return known
+            }
             if object == known?.object { return known }
             try await requireManifests()
             return ArchiveDamage(of: object, "\(error)")
         }
+    }
+
+    /// Lets the check go on after an object of another release. Throws any other error.
+    private func skipUnknownFormat(_ error: ArchiveError) throws(ArchiveError) {
+        guard case .unknownFormat = error else { throw error }
+        skipped = error
     }
 
     /// An unmounted directory lacks all objects. That is an outage, and not damage.
@@ -200,8 +215,12 @@ package final class Scrubber {
             let shard = listed.run.history.shard
             let listing = try await listing(of: listed, reusing: listings[shard])
             listings[shard] = listing
-            let damage = try await check(listed, in: listing.layout, sampling: isDue)
-            report.runs[listed.id] = .some(damage)
+            do throws(ArchiveError) {
+                let damage = try await check(listed, in: listing.layout, sampling: isDue)
+                report.runs[listed.id] = .some(damage)
+            } catch {
+                try skipUnknownFormat(error)
+            }
         }
     }
 

@@ -58,7 +58,7 @@ package struct StoreJournal: Sendable {
         /// The offset from which the append-only log must keep the stream for the archive; `max`
         /// for none.
         package internal(set) var keptFrom = UInt64.max
-        /// The feature level whose format the records get on the disk.
+        /// The feature level that decides the version of a segment which this batch begins.
         package internal(set) var level = FeatureLevel.oldest
 
         package init() {}

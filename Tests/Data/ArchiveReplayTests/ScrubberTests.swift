@@ -67,6 +67,25 @@ import WireCodec
         #expect(try await listingCount() == first)
     }
 
+    @Test func `an object of another release is no damage, and hides none`() async throws {
+        let times = try await cluster.increment(9)
+        let backup = try #require(cluster.catalog.backups.last)
+        let name = cluster.catalog.folder(of: backup).index
+        let index = try await cluster.location.index(of: backup, in: cluster.catalog)
+        let next = FeatureLevel(number: FeatureLevel.highest.number + 1, release: "next")
+        var newer = cluster.location.writing(at: next)
+        newer.versions = FormatVersions.archive.adding(from: next)
+        cluster.objects[name] = nil
+        try await newer.create(name, with: index)
+        inflict(.removed, on: cluster.segmentsOfA[5])
+        await #expect(throws: ArchiveError.unknownFormat(name, "version 4")) {
+            try await scrubber.check(cluster.catalog)
+        }
+        try await cluster.archive(with: scrubber.report)
+        #expect(window == [start...times[3]])
+        #expect(cluster.catalog.backup(backup.id)?.damage == nil)
+    }
+
     @Test func `the loss of the last manifest is noticed`() async throws {
         inflict(.truncated, on: cluster.catalog.names.manifest(cluster.catalog.number))
         await #expect(throws: ArchiveError.self) { try await scrubber.check(cluster.catalog) }

@@ -34,9 +34,10 @@ import WireCodec
         for number in [FeatureLevel.oldest.number - 1, FeatureLevel.highest.number + 1] {
             stored.level = FeatureLevel(number: number, release: "other")
             try file.write(stored)
-            let error = #expect(throws: LogError.self) { try data.start() }
-            #expect(error?.description.contains("feature level \(number)") == true)
-            #expect(error?.description.contains("damaged") == false)
+            let error = try #require(throws: LogError.self) { try data.start() }
+            #expect(error.description.contains("feature level \(number)"))
+            #expect(!error.description.contains("damaged"))
+            #expect(throws: error) { _ = try NodeStore.forceNewConfiguration(on: data) }
             #expect(try file.read() == stored)
         }
     }

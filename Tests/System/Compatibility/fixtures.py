@@ -29,7 +29,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 RELEASES = sorted(HERE.glob("[0-9]*.*"), key=lambda path: [*map(int, path.name.split("."))])
 KEYSPACES = "slots", "databases"
 # The directories of the releases, and those that are named after a commit.
-BUILDS = sorted(HERE.glob("[0-9]*"))
+BUILDS = sorted({tarball.parent for tarball in HERE.glob("*/*.tar.xz")})
 
 
 def node_settings(files):

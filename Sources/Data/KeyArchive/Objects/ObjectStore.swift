@@ -141,20 +141,13 @@ package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
     /// An object is corrupt. The values are its name and a description of the fault, such as "is
     /// truncated".
     case damaged(String, String)
+    /// An intact object has the format of a newer or an older release. That is not damage, so the
+    /// object is neither replaced nor deleted. The values are its name and what is unknown.
+    case unknownFormat(String, String)
     /// The object is not encrypted with one of the keys at hand.
     case wrongKey(String, isEncrypted: Bool)
     /// The work cannot succeed until an operator has done what the text says.
     case refused(String)
-
-    /// The error for an intact object that a newer or an older release has written. It is not
-    /// damage, so the object is neither replaced nor deleted.
-    static func unknownFormat(_ name: String, _ why: String) -> ArchiveError {
-        .refused(
-            """
-            the object \(name) has a format that this version cannot read (\(why)); use the \
-            version that wrote it
-            """)
-    }
 
     package var description: String {
         switch self {
@@ -162,6 +155,11 @@ package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
         case .missing(let name): "the object \(name) is missing"
         case .exists(let name): "the object \(name) already exists"
         case .damaged(let name, let fault): "the object \(name) \(fault)"
+        case .unknownFormat(let name, let why):
+            """
+            the object \(name) has a format that this version cannot read (\(why)); use the \
+            version that wrote it
+            """
         case .wrongKey(let name, true):
             "the object \(name) is encrypted with another key; add that key to the key file"
         case .wrongKey(let name, false):
@@ -176,7 +174,7 @@ package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
     package var isRetryable: Bool {
         switch self {
         case .unavailable, .interrupted, .exists: true
-        case .missing, .damaged, .wrongKey, .refused: false
+        case .missing, .damaged, .unknownFormat, .wrongKey, .refused: false
         }
     }
 
@@ -190,7 +188,7 @@ package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
         let text = String(description.unicodeScalars.prefix(1_000))
         return switch self {
         case .unavailable, .interrupted, .exists: .notReady(text)
-        case .refused: .unsupported(text)
+        case .refused, .unknownFormat: .unsupported(text)
         case .missing(let name), .damaged(let name, _), .wrongKey(let name, _):
             .blocked([Blocker(code: .damagedArchive, subject: "object:\(name)", message: text)])
         }

@@ -40,9 +40,9 @@ extension FindingRules {
             return Finding(
                 .archiveUnavailable, of: cluster, "archiving has stalled: \(trouble.message)",
                 remedy: """
-                    give all nodes access to the archive location, or delete backups if it is \
-                    full (a backup dry run tests access from each node); if you removed \
-                    --archive-url on purpose, reset the archive
+                    unless the error says what to do, give all nodes access to the archive \
+                    location, or delete backups if it is full (a backup dry run tests access from \
+                    each node); if you removed --archive-url on purpose, reset the archive
                     """,
                 .only(.request(method: "POST", path: "/v1/backups?dry_run=true")))
         case .diverged:
@@ -87,7 +87,8 @@ extension FindingRules {
             error.hasPrefix(Catalog.inconsistency)
             ? "this is a bug, so please report it; meanwhile, verify a backup and monitor the "
                 + "size of the archive"
-            : "allow all nodes to list, read, write and delete objects in the archive location"
+            : "unless the error says what to do, allow all nodes to list, read, write and delete "
+                + "objects in the archive location"
         return Finding(
             .archiveMaintenanceFailed, of: cluster, error, remedy: remedy, .only(Self.showArchive)
         ).part(of: archiveCauses, adding: error)

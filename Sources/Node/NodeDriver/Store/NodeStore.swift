@@ -57,12 +57,8 @@ package struct NodeStore<Files: NodeFiles> {
         on files: Files, at place: BootPlace, knowing highest: FeatureLevel,
         using generator: inout some RandomNumberGenerator
     ) throws(LogError) -> StoredIdentity {
-        let found = try storedIdentity(on: files)
+        let found = try storedIdentity(on: files, knowing: highest)
         if found == nil { try requireNoLog(on: files) }
-        if let level = found?.level, level > highest { throw .unknownLevel(level) }
-        if let level = found?.level, level < .oldest {
-            throw .unknownFormat(file: "identity", why: "feature level \(level.number)")
-        }
         var stored =
             found
             ?? StoredIdentity(
@@ -75,8 +71,18 @@ package struct NodeStore<Files: NodeFiles> {
         return stored
     }
 
-    static func storedIdentity(on files: Files) throws(LogError) -> StoredIdentity? {
-        try AtomicFile("identity", on: files.root, version: 2, oldestVersion: 1).read()
+    /// Reads the identity file, and refuses a directory whose feature level is unknown.
+    static func storedIdentity(
+        on files: Files, knowing highest: FeatureLevel = .highest
+    ) throws(LogError) -> StoredIdentity? {
+        let file = AtomicFile("identity", on: files.root, version: 2, oldestVersion: 1)
+        let stored: StoredIdentity? = try file.read()
+        guard let level = stored?.level else { return stored }
+        guard level <= highest else { throw .unknownLevel(level) }
+        guard level >= .oldest else {
+            throw .unknownFormat(file: "identity", why: "feature level \(level.number)")
+        }
+        return stored
     }
 
     /// Writes the identity file. It has format version 2 only if it holds a feature level or a

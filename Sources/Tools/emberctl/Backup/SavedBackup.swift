@@ -107,7 +107,7 @@ extension ArchiveError {
     fileprivate func fault() throws -> String {
         switch self {
         case .missing, .damaged: description
-        case .unavailable, .interrupted, .exists, .wrongKey, .refused: throw self
+        case .unavailable, .interrupted, .exists, .unknownFormat, .wrongKey, .refused: throw self
         }
     }
 }
