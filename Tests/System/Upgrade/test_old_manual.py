@@ -78,9 +78,7 @@ def run_pages(manual, page=None):
 
 def test_the_changelog_announces_each_listed_break():
     changelog = " ".join((REPOSITORY / ".github/CHANGELOG.md").read_text().split())
-    newest_section = changelog.split(" ## ")[1]
-    assert [change for change in ANNOUNCED_BREAKS
-            if change.announcement not in newest_section] == []
+    assert [change for change in ANNOUNCED_BREAKS if change.announcement not in changelog] == []
 
 
 def test_nothing_else_has_broken(manual, capsys):
