@@ -103,6 +103,9 @@ def has_gap(recorded):
 
 def check_archiving(cluster, recorded):
     """A later write is restored from an old backup, the old segments and the new ones."""
+    # After a gap, a restore point needs the new backup with which the next window begins.
+    if has_gap(recorded):
+        cluster.await_window()
     cluster.client()("SET", "upgraded", "yes")
     keys = cluster.keys()
     cluster.create_point("upgraded")
