@@ -78,6 +78,39 @@ extension RealProcesses {
             }
         }
 
+        @Test func `in sync a stale replica waits until the primary's volume is back`()
+            async throws
+        {
+            try await withShard(replicaCount: 1, options: ["--restart-wait-ms", "100"]) { nodes in
+                let primary = nodes[0]
+                let settings = #"{"durability":"sync","sync_without_replicas":"degrade"}"#
+                let reply = try await primary.client.send("PATCH", "/v1/cluster/config", settings)
+                try #require(reply.status == 200, "\(reply.text)")
+                #expect(try await primary.client.redis("SET", "shared", "1") == "OK")
+                try await nodes[1].kill()
+                try await eventually("the primary writes alone") {
+                    try await primary.client.redis("SET", "alone", "2") == "OK"
+                }
+                try await primary.kill()
+                let keys = primary.data + "/keys"
+                try FileManager.default.moveItem(atPath: keys, toPath: primary.data + "/volume")
+                try await primary.start()
+                try await nodes[1].start()
+                try await eventually("the leader has heard both, and waits") {
+                    let text = try await nodes[2].client.get("/v1/failovers").text
+                    return text.contains("not_in_sync") && text.contains("incomplete")
+                }
+                let found = try await finding("slots_unserved", at: nodes[2].client)
+                #expect(found?["remedy"].string?.contains("log is permanently lost") == true)
+                try await primary.kill()
+                try FileManager.default.removeItem(atPath: keys)
+                try FileManager.default.moveItem(atPath: primary.data + "/volume", toPath: keys)
+                try await primary.start()
+                try await Cluster.wait(nodes.map(\.client))
+                #expect(try await primary.client.redis("GET", "alone") == "2")
+            }
+        }
+
         @Test func `a damaged primary waits for its replicas, and gets its keys from them`()
             async throws
         {

@@ -129,6 +129,7 @@ extension ClusterEngine {
         case .health(let report): healthReported(report, by: peer, at: now)
         case .pendingImpairments(let impairments):
             impairmentsAnnounced(impairments, by: peer, at: now)
+        case .loading(let byteCount): loadReported(byteCount, by: peer, at: now)
         case .transfer(let node): transfer(to: node, for: origin, at: now)
         case .quiesce(let quiesce, let term):
             if !knowsLeader(after: term, at: now) {

@@ -326,6 +326,7 @@ package struct ClusterEngine: Sendable {
         holder.delays.forget(at: now)
         measureLinks(at: now)
         reportHealth(at: now)
+        reportLoad(at: now)
         // 2) Requests that are due, or that are still without an answer.
         retryCalls(at: now)
         stateMachine.snapshots.forget(isSending: raft.isSendingSnapshot, at: now)

@@ -23,9 +23,13 @@ struct DataPathMonitor: Sendable {
     /// A longer gap between two checks means that the whole process was paused. It is more than
     /// twice the interval of the checks.
     static let pauseMin = Duration.milliseconds(650)
+    /// The time between two reports of a node that loads its keys.
+    private static let loadReportInterval = Duration.milliseconds(250)
 
     /// Set while the keys of this node are being read from its disk.
     private(set) var isLoading = false
+    private var loadedByteCount: UInt64 = 0
+    private var nextLoadReport = Instant.zero
     /// Whether writes are refused for lack of memory.
     private(set) var isMemoryFull = false
     /// Whether the link to this node's primary makes no progress.
@@ -45,6 +49,15 @@ struct DataPathMonitor: Sendable {
     // MARK: Progress
 
     mutating func keys(areLoading: Bool) { isLoading = areLoading }
+
+    mutating func keys(haveLoaded byteCount: UInt64) { loadedByteCount = byteCount }
+
+    /// Returns how many bytes of keys are loaded, if it is time to report that.
+    mutating func takeLoadReport(at now: Instant) -> UInt64? {
+        guard isLoading, now >= nextLoadReport else { return nil }
+        nextLoadReport = now.advanced(by: Self.loadReportInterval)
+        return loadedByteCount
+    }
 
     mutating func memory(isFull: Bool) { isMemoryFull = isFull }
 

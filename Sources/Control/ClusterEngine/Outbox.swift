@@ -32,9 +32,8 @@ struct Outbox: Sendable {
         guard let address, address != NodeAddress.none else { return }
         guard message.isRelayable else { return add(.message(message, to: address)) }
         switch message {
-        // Do not wait for an answer: the announcement of impaired members is a broadcast that
-        // nobody replies to.
-        case .request(_, .pendingImpairments): break
+        // Do not wait for an answer: nobody replies to these announcements.
+        case .request(_, .pendingImpairments), .request(_, .loading): break
         case .request: routes.expectAnswer(from: address)
         default: break
         }

@@ -127,6 +127,7 @@ extension BusRequest: WireCodable {
         case .report: writer.uint8(30)
         case .health(let report): writer.kind(31, report)
         case .pendingImpairments(let impairments): writer.kind(33, list: impairments)
+        case .loading(let byteCount): writer.kind(34, varint: byteCount)
         case .formation(let status, let cluster):
             writer.kind(38, status)
             writer.optional(cluster)
@@ -158,6 +159,7 @@ extension BusRequest: WireCodable {
         case 33:
             self = .pendingImpairments(
                 try reader.list("impairments", limit: ClusterState.nodeLimit))
+        case 34: self = .loading(byteCount: try reader.counter("loaded bytes"))
         case 38: self = .formation(try reader.value(), joining: try reader.optional("cluster"))
         case 11: self = .query(.weights(try reader.value()))
         case 12: self = .query(.moves)

@@ -103,6 +103,9 @@ package enum BusRequest: Equatable, Sendable {
     /// Lists the unhealthy nodes that the leader has detected but cannot record in the Raft log
     /// yet. The leader sends it about once a second, and gets no reply.
     case pendingImpairments([Impairment])
+    /// Tells the leader how many bytes of its key files the sender has read since it started. It is
+    /// repeated while the sender loads them, from feature level 8 on, and gets no reply.
+    case loading(byteCount: UInt64)
     /// Sent by a new node to the founders, the nodes that it was configured to form a cluster with.
     /// It describes the sender, and may ask to join the receiver's cluster. The sender repeats it
     /// as a poll.

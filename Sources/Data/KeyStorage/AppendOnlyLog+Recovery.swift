@@ -31,18 +31,19 @@ extension AppendOnlyLog {
     ///   - take: Gets the records that make up the store, in order.
     ///   - endFile: Called behind the last record of each file. What `take` has put off is done
     ///     here, so that an error names the right file.
+    ///   - didRead: Gets the size of each record that is read. Most records are read twice.
     /// - Throws: ``AppendOnlyLogError``, also for damage that is not repaired.
     package static func recover(
         on disk: Storage, settings: AppendOnlyLogSettings = AppendOnlyLogSettings(),
         acceptsLoss: Bool = false,
         _ take: (StoreJournal.Kind, UnsafeRawBufferPointer) throws(LinkEnd) -> Void,
-        endFile: () throws(LinkEnd) -> Void = {}
+        endFile: () throws(LinkEnd) -> Void = {}, didRead: (Int) -> Void = { _ in }
     ) throws(AppendOnlyLogError) -> RecoveredAppendOnlyLog<Storage> {
-        let scan = try AppendOnlyLogScan(disk, knowing: settings.versions)
+        let scan = try AppendOnlyLogScan(disk, knowing: settings.versions, didRead: didRead)
         if let damage = scan.damage, !acceptsLoss, !scan.hasPeers { throw damage }
         let id = scan.damage == nil ? nil : try setAsideID(for: scan, on: disk)
         try repair(scan, settingAside: id, on: disk)
-        try replay(scan, on: disk, take, endFile)
+        try replay(scan, on: disk, take, endFile, didRead)
         let hasCheckpoint = try id == nil ? ensureCheckpoint(for: scan, on: disk) : true
         let setAside = try hasFiles(of: id, on: disk) ? id : nil
         return RecoveredAppendOnlyLog(
@@ -143,7 +144,7 @@ extension AppendOnlyLog {
     private static func replay(
         _ scan: AppendOnlyLogScan, on disk: Storage,
         _ take: (StoreJournal.Kind, UnsafeRawBufferPointer) throws(LinkEnd) -> Void,
-        _ endFile: () throws(LinkEnd) -> Void
+        _ endFile: () throws(LinkEnd) -> Void, _ didRead: (Int) -> Void
     ) throws(AppendOnlyLogError) {
         let start = scan.bases.start
         let first = scan.segment(of: start)
@@ -165,6 +166,7 @@ extension AppendOnlyLog {
                         file: name, offset: offset,
                         why: "the file changed while it was being loaded")
                 }
+                didRead(reader.position - offset)
             }
             try restore(from: reader.name, reader.position, endFile)
         }

@@ -28,7 +28,9 @@ struct AppendOnlyLogScan {
     private(set) var isBaseCut = false
     private let versions: FormatVersions
 
-    init(_ disk: some Disk, knowing versions: FormatVersions) throws(AppendOnlyLogError) {
+    init(
+        _ disk: some Disk, knowing versions: FormatVersions, didRead: (Int) -> Void
+    ) throws(AppendOnlyLogError) {
         self.versions = versions
         checkpoint = try KeyCheckpoint.read(from: disk)
         let names = try onDisk { () throws(DiskError) in try disk.list() }
@@ -41,7 +43,7 @@ struct AppendOnlyLogScan {
             kept[number].byteCount = count ?? 0
         }
         var rest = numbers[...]
-        while let number = rest.first, try walk(number, on: disk) { rest.removeFirst() }
+        while let number = rest.first, try walk(number, on: disk, didRead) { rest.removeFirst() }
         isTorn = !rest.isEmpty
         // `walk` has kept the first of these files if a part of it counts.
         surplus = rest.filter { $0 != segments.last?.firstNumber }.map { KeySegment.name($0) }
@@ -94,7 +96,7 @@ struct AppendOnlyLogScan {
 
     /// - Returns: False when a record is not intact, or records before this segment are missing.
     private mutating func walk(
-        _ firstNumber: UInt64, on disk: some Disk
+        _ firstNumber: UInt64, on disk: some Disk, _ didRead: (Int) -> Void
     ) throws(AppendOnlyLogError) -> Bool {
         guard firstNumber == nextNumber else {
             repair = "records \(nextNumber) to \(firstNumber - 1) were never fsynced"
@@ -134,6 +136,7 @@ struct AppendOnlyLogScan {
             }
             bases.flushed(through: nextNumber)
             nextNumber += 1
+            didRead(reader.position - offset)
         }
         segments.append(AppendOnlyLogPart(firstNumber: firstNumber, byteCount: reader.position))
         position = before + reader.position

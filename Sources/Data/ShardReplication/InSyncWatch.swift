@@ -77,6 +77,11 @@ package struct InSyncWatch: Sendable {
     /// Extra lag that members are allowed, from ``ClusterSettings/stallAllowance``. In `sync`, a
     /// shard whose replicas have left the set refuses writes, which is worse than a slow reply.
     package var stallAllowance = Duration.zero
+    /// Replicas that are impaired while this primary is not. Writes would wait for them, so each
+    /// leaves the set once it holds a write up, and stays out for as long as it is listed here.
+    package var impaired: [NodeID] = []
+    /// Whether writes need a replica in sync. Impaired ones then count unless there is another.
+    package var needsReplica = false
     /// The in-sync set that this primary wants the Raft log to record. Sorted.
     private var target: [InSyncMember] = []
     /// The last proposed set, while the outcome of the proposal is unknown.
@@ -112,6 +117,10 @@ package struct InSyncWatch: Sendable {
 
     /// A member that is not heard for so long leaves the set while a migration waits for it.
     private static let moveLimit = Duration.seconds(2)
+
+    /// An impaired member that lags by this much holds writes up. With a slow fsync that no reply
+    /// waits for, it does not, and is still a useful copy.
+    private static let impairedLagLimit = Duration.milliseconds(50)
 
     /// A process that returns to the set within this time is flapping, and must wait for
     /// ``InSyncSettings/joinDelay``.
@@ -202,7 +211,7 @@ package struct InSyncWatch: Sendable {
         }.map(\.member)
         let absenceLimit =
             isMoving ? min(settings.absenceLimit, Self.moveLimit) : settings.absenceLimit
-        let staying = committed.filter { member in
+        var staying = committed.filter { member in
             // The replica has restarted, and its new process replaces the old one in the set.
             if joining.contains(where: { $0.node == member.node }) { return false }
             if let since = absent[member] {
@@ -220,6 +229,10 @@ package struct InSyncWatch: Sendable {
             return (keepsUp || isAdvancing(replica, at: now))
                 && (!isMoving || replica.silence <= Self.moveLimit + allowance)
         }
+        let slow = replicas.filter {
+            $0.lag >= Self.impairedLagLimit && isLeftOut($0.member, beside: staying)
+        }
+        staying.removeAll { member in slow.contains { $0.member == member } }
         target = (staying + joining).sorted()
         departures = departures.filter { $0.value.duration(to: now) < Self.flapWindow }
         for member in committed where !staying.contains(member) { departures[member] = now }
@@ -273,6 +286,13 @@ package struct InSyncWatch: Sendable {
         return last.duration(to: now) <= settings.lagLimit
     }
 
+    /// Whether the member is impaired, and the shard takes writes with these members without it.
+    private func isLeftOut(_ member: InSyncMember, beside members: [InSyncMember]) -> Bool {
+        if Mutant.slowReplicaAwaited.isPlanted { return false }
+        return impaired.contains(member.node)
+            && (!needsReplica || members.contains { !impaired.contains($0.node) })
+    }
+
     private func isClose(
         _ replica: ReplicaProgress, _ limit: Duration, allowance: Duration = .zero
     ) -> Bool {
@@ -292,8 +312,14 @@ package struct InSyncWatch: Sendable {
     private mutating func updateCandidates(
         _ replicas: [ReplicaProgress], end: UInt64, at now: Instant
     ) {
+        // An impaired replica begins to join as soon as the last healthy member fails, and not only
+        // when the log has removed that one.
+        let present = committed.filter { member in
+            replicas.contains { $0.member == member && isClose($0, settings.joinLagLimit) }
+        }
         let close = replicas.filter {
             !committed.contains($0.member) && isClose($0, settings.joinLagLimit)
+                && !isLeftOut($0.member, beside: present)
         }
         candidates = close.map { replica in
             var candidate =

@@ -122,8 +122,8 @@ package struct ReadinessCheck: Sendable {
                 .keysLoaded, false,
                 """
                 the node's data files are damaged or missing; start all other nodes of its shard \
-                so that it can sync, or mount its missing volume and restart it; only if no node \
-                has the keys, start it once with --repair-keys
+                so that it can sync, or mount its missing volume and restart it; if its files \
+                are lost and no other node takes over, start it once with --repair-keys
                 """)
         }
         return ReadinessCheck(
@@ -164,6 +164,13 @@ package struct ReadinessCheck: Sendable {
             return ReadinessCheck(.inSync, true, "the replica is in sync with its primary")
         }
         let primary = "its primary \(shard.primary.short)"
+        if status?.primary?.link == .connected, view.state.isLeftOutOfSync(view.selfID),
+            let cause = view.state.impairments[view.selfID]?.cause
+        {
+            let message =
+                "the replica \(cause.predicate), so it stays out of sync until it recovers"
+            return ReadinessCheck(.inSync, false, message)
+        }
         let message =
             switch status?.primary?.link {
             case .synchronizing: "the replica is syncing with \(primary)"

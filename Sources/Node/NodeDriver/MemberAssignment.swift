@@ -23,6 +23,8 @@ package struct MemberAssignment: Hashable, Sendable {
     package var successors: [NodeID] = []
     /// The in-sync replicas under maintenance, if this primary's replies wait for them.
     package var stopping: [InSyncMember] = []
+    /// The replicas whose faults would slow this primary's replies down.
+    package var impaired: [NodeID] = []
     /// Automatic failovers are paused until this time, in Unix milliseconds.
     package var failoverPauseEnd: Int64 = 0
     /// The only nodes that may follow this primary; nil: any node may.
@@ -79,6 +81,7 @@ package struct MemberAssignment: Hashable, Sendable {
         if isSynchronousPrimary {
             let granted = view.state.nodesUnderMaintenance
             stopping = inSync.filter { granted[$0.node] != nil }
+            impaired = shard.replicas.filter(view.state.isLeftOutOfSync)
         }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
         isExporting = view.state.isExporting

@@ -84,6 +84,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         restraints = (asked.successors, asked.failoverPauseEnd)
         inSync.apply(asked.inSync)
         inSync.stopping = asked.stopping
+        inSync.impaired = asked.impaired
+        inSync.needsReplica = settings.requiresReplicas
         inSync.stallAllowance = settings.stallAllowance
         replicator.store.log.withBacklog { $0.level = asked.level }
         replicator.store.keepBacklog(for: .export, asked.isExporting)

@@ -328,6 +328,7 @@ final class ControlLoop: BusReceiver {
         engine.keysAreWritten(
             since: data.writingSince, isFull: published.effects.refusesWrites)
         engine.keyDisk(data.diskActivity)
+        engine.keys(haveLoaded: published.effects.loadedByteCount)
         engine.replication(isStalled: published.effects.isReplicationStalled)
         engine.primary(hasLostKeys: published.effects.hasPrimaryLostKeys)
         engine.memory(isFull: published.isMemoryFull)

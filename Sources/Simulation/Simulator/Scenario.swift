@@ -51,7 +51,7 @@ package struct Scenario: Sendable {
             var plan = Plan.varied(nodeCount: 4 + random.below(3), &random)
             plan.settings.voterControl.stabilizationTime = .milliseconds(500)
             plan.settings.voterControl.deadVoterTimeout = .milliseconds(1_000 + random.below(2_000))
-            plan.diskLatencyMean = Int64(1 + random.below(40)) * 1_000_000
+            plan.disk.latencyMean = Int64(1 + random.below(40)) * 1_000_000
             plan.clients.thinkTime = 40_000_000
             plan.addFaults([.voters], count: 16, &random)
             plan.addFaults([.partition, .pause, .crash], count: 8, &random)
@@ -99,7 +99,7 @@ package struct Scenario: Sendable {
         },
         Scenario("slow-disks", "leaders are lost while their disks are behind") { random in
             var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
-            plan.diskLatencyMean = Int64(20 + random.below(100)) * 1_000_000
+            plan.disk.latencyMean = Int64(20 + random.below(100)) * 1_000_000
             plan.clients.thinkTime = 30_000_000
             plan.clients.topology = 4
             plan.faultDuration = 7_000_000_000
@@ -259,6 +259,11 @@ package struct Scenario: Sendable {
         Scenario("damaged-keys", "flushed keys are damaged, and members are away") { random in
             var plan = Plan.keepingKeys(&random)
             plan.addKeyDamage(&random)
+            return plan
+        },
+        Scenario("late-primaries", "a primary that wrote alone returns late, or damaged") {
+            var plan = Plan.keepingKeys(&$0)
+            plan.addLatePrimaries(&$0)
             return plan
         },
         Scenario("broken-copies", "a second failure while a replica is copied") { random in
@@ -437,7 +442,7 @@ extension Plan {
     fileprivate static func changingFunctions(_ random: inout SplitMix64) -> Plan {
         var plan = Plan.varied(nodeCount: 1 + random.below(4), spareCount: 3, &random)
         plan.settings.snapshotByteThreshold = random.pick([1_000, 4_000])
-        plan.diskLatencyMean = Int64(1 + random.below(20)) * 1_000_000
+        plan.disk.latencyMean = Int64(1 + random.below(20)) * 1_000_000
         plan.clients.functions = 4
         plan.clients.topology = 1
         plan.clients.data = 0

@@ -22,7 +22,7 @@ import WireSpecimens
                 + [57, 59, 61, 68, 70, 71, 72, 73, 74, 80, 81, 82, 90])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...9))
         #expect(
-            kinds(draw.requests().map(\.1)) == Array(0...14) + [22, 23, 28, 30, 31, 33, 38, 40])
+            kinds(draw.requests().map(\.1)) == Array(0...14) + [22, 23, 28, 30, 31, 33, 34, 38, 40])
         #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28, 30, 38, 40])
         #expect(kinds(draw.questions()) == Array(0...8) + [20, 21, 22, 23, 30])
         #expect(kinds(draw.answers()) == Array(0...8) + [20, 21, 22, 23, 30])

@@ -55,6 +55,7 @@ extension Draw {
             ("statistics", .query(.statistics)),
             ("drain", .query(.drain(slot(), opening: counter()))),
             ("catch up", .catchUp(counter())), ("preview", .query(.preview(keyJobRequest()))),
+            ("loading", .loading(byteCount: counter())),
             ("pending impairments", .pendingImpairments(list(0...2) { $0.impairment() })),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .query(.weights($0))) }
     }

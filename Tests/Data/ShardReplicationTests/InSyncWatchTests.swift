@@ -49,6 +49,55 @@ import Testing
         #expect((watch.released, watch.takeRequest()) == (130, nil))
     }
 
+    @Test func `an impaired member leaves when it holds a write up, and returns when it is well`() {
+        var watch = InSyncWatch(.sync)
+        watch.apply([Self.first])
+        watch.impaired = [Self.first.node]
+        watch.update([progress(Self.first, 50)], end: 50, at: time(0))
+        #expect(watch.takeRequest() == nil)
+        watch.update([progress(Self.first, 50, lag: 100)], end: 60, at: time(100))
+        // Its write still waits, until the log has removed it.
+        #expect((watch.takeRequest(), watch.released) == ([], 50))
+        watch.apply([])
+        watch.answered(isDecided: true)
+        func isProposed(from start: Int) -> Bool {
+            stride(from: start, to: start + 2_000, by: 100).contains { moment in
+                watch.update([progress(Self.first, 60)], end: 60, at: time(moment))
+                return watch.takeRequest() != nil
+            }
+        }
+        #expect(!isProposed(from: 200))
+        #expect((watch.awaited, watch.released) == ([], 60))
+        watch.impaired = []
+        #expect(isProposed(from: 3_000))
+    }
+
+    @Test func `an impaired member counts while writes need it`() {
+        var watch = InSyncWatch(.sync)
+        watch.needsReplica = true
+        watch.impaired = [Self.first.node]
+        let slow = progress(Self.first, 50, lag: 400)
+        for moment in [0, 100] { watch.update([slow], end: 50, at: time(moment)) }
+        #expect(watch.takeRequest() == [Self.first])
+        watch.apply([Self.first])
+        watch.answered(isDecided: true)
+        watch.apply([Self.first, Self.second])
+        // The healthy member is silent, so the impaired one is the last.
+        var lonely = watch
+        lonely.update([slow, progress(Self.second, 50, silence: 2_000)], end: 60, at: time(200))
+        #expect(lonely.takeRequest() == [Self.first])
+        watch.update([slow, progress(Self.second, 60)], end: 60, at: time(200))
+        #expect(watch.takeRequest() == [Self.second])
+        watch.apply([Self.second])
+        watch.answered(isDecided: true)
+        // The healthy member fails long after. One entry replaces it, so no write is refused.
+        let ready = progress(Self.first, 60)
+        watch.update([ready, progress(Self.second, 60)], end: 60, at: time(20_000))
+        #expect(watch.awaited == [Self.second])
+        for moment in [20_100, 20_200, 20_300] { watch.update([ready], end: 60, at: time(moment)) }
+        #expect(watch.takeRequest() == [Self.first])
+    }
+
     @Test func `a member has a second for its first link to a new primary`() {
         var watch = InSyncWatch(.sync)
         watch.apply([Self.first])

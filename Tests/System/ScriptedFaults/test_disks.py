@@ -8,7 +8,7 @@ import redis
 
 from Tests.System.Support.hosted import DEFAULT_REPAIR_WAIT, HostedCluster, write_megabytes
 from Tests.System.Support.machines import UNFLUSHED_SECONDS, power_cut
-from Tests.System.Support.processes import wait_until
+from Tests.System.Support.processes import entered, wait_until
 from Tests.System.Support.workloads import KEYS, Ledger, lossless_writes
 
 
@@ -107,3 +107,54 @@ def test_a_power_cut_of_all_machines_loses_only_what_the_manual_says(persistence
             ledger.await_writes(100, 60)
         assert_kept_until(time.time() if persistence == "always" else began - UNFLUSHED_SECONDS,
                           ledger, cluster)
+
+
+def test_a_primary_that_loads_for_longer_than_the_restart_wait_keeps_its_shard():
+    with HostedCluster(1, spares=1) as cluster:
+        [(primary, replica)] = cluster.shards().values()
+        cluster.single_out(primary)
+        cluster.single_out(replica)
+        write_megabytes(primary, KEYS[0], 30)
+        assert primary.ask("WAIT", 1, 10_000) == 1
+        replica.kill()
+        primary.ask("SET", KEYS[0], "written alone")
+        primary.kill()
+        with primary.host.slow_reads(400):
+            began = time.time()
+            primary.start()
+            replica.start()
+            cluster.wait(seconds=120)
+        assert cluster.shards()[primary.shard_id][0] is primary
+        assert primary.ask("GET", KEYS[0]) == b"written alone"
+        assert time.time() - began > 20, "the load was too short to prove anything"
+
+
+@pytest.mark.parametrize(("replicas", "without_replicas"), [(1, "degrade"), (2, "refuse")])
+def test_writes_do_not_wait_for_a_slow_replica_that_they_can_do_without(replicas, without_replicas):
+    with HostedCluster(1, replicas, persistence="always") as cluster:
+        cluster.configure(durability="sync", sync_without_replicas=without_replicas)
+        [(primary, *_, slow)] = cluster.shards().values()
+        cluster.make_leader(primary)
+        everybody = cluster.copies(primary.shard_id)
+        with lossless_writes(cluster) as (ledger, *_):
+            with cluster.single_out(slow).host.slow_disk(130):
+                wait_until(lambda: cluster.copies(primary.shard_id) == everybody - {slow.id},
+                           "the slow replica leaves the set", 30, interval=0.5)
+                ledger.await_writes(1_000)
+                assert slow.id not in cluster.copies(primary.shard_id)
+            wait_until(lambda: cluster.copies(primary.shard_id) == everybody,
+                       "the replica returns", 30, interval=0.5)
+
+
+def test_no_replica_leaves_the_set_when_all_disks_are_slow():
+    with HostedCluster(1, 2, persistence="always") as cluster:
+        cluster.configure(durability="sync", sync_without_replicas="degrade")
+        [(primary, *_)] = cluster.shards().values()
+        everybody = cluster.copies(primary.shard_id)
+        with (lossless_writes(cluster, timeout=5),
+              entered(node.host.slow_disk(130) for node in cluster.nodes)):
+            for _ in range(125):
+                assert cluster.copies(primary.shard_id) == everybody
+                time.sleep(0.2)
+            assert all(map(cluster.impairment, cluster.nodes))
+        assert cluster.shards()[primary.shard_id][0] is primary

@@ -25,6 +25,7 @@ struct faults {
     int64_t disk_delay_ms;
     int64_t fsync_hangs;
     int64_t clock_offset_seconds;
+    int64_t read_delay_ms;
 };
 
 // The constructors of other libraries may read the clock before the file is mapped.
@@ -50,6 +51,15 @@ ssize_t pwrite(int file, const void *bytes, size_t count, off_t offset) {
 
 ssize_t pwrite64(int file, const void *bytes, size_t count, off64_t offset) {
     return pwrite(file, bytes, count, offset);
+}
+
+ssize_t pread(int file, void *bytes, size_t count, off_t offset) {
+    sleep_ms(faults->read_delay_ms);
+    return REAL(pread)(file, bytes, count, offset);
+}
+
+ssize_t pread64(int file, void *bytes, size_t count, off64_t offset) {
+    return pread(file, bytes, count, offset);
 }
 
 static void delay_fsync(void) {

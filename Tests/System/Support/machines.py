@@ -21,7 +21,7 @@ UNFLUSHED_SECONDS = 2.5
 # Stops a file system at once, and writes neither its cached data nor its journal.
 EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 # The fields of `struct faults` in faults.c.
-FAULTS = "disk_delay_ms", "fsync_hangs", "clock_offset_seconds"
+FAULTS = "disk_delay_ms", "fsync_hangs", "clock_offset_seconds", "read_delay_ms"
 # A node recognizes a power cut by a new boot id. `ip netns exec` keeps this mount private.
 WITH_BOOT_ID = 'mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@"'
 # Not even SIGKILL ends a process that waits for a frozen file system, so thaw the disk first.
@@ -53,6 +53,10 @@ class LibraryFaults:
     def slow_disk(self, milliseconds):
         """Each `pwrite`, `fsync` and `fdatasync` takes so much longer."""
         return self.injecting("disk_delay_ms", milliseconds)
+
+    def slow_reads(self, milliseconds):
+        """Each `pread` takes so much longer, so a small store loads like a large one."""
+        return self.injecting("read_delay_ms", milliseconds)
 
     def hanging_fsync(self):
         """Writes reach the page cache, but no `fsync` or `fdatasync` returns."""

@@ -47,6 +47,7 @@ extension ClusterEngine {
             view.state = state
             view.alive = shard.replicas.filter { process(of: $0) != nil }
             let members = [shard.primary] + shard.replicas
+            view.loadAdvancedAt = evidence.lastLoadAdvance(of: members)
             view.restartWait = members.compactMap { evidence.restartWaits[$0] }.max() ?? .zero
         }
         view.missingSince = missingSince(of: shard)
@@ -220,6 +221,13 @@ extension ClusterEngine {
         outbox.send(.reply(id: local.nextRequestID(), .standing(standing(at: now))), to: address)
     }
 
+    /// A member reports how many bytes of its key files it has read since it started.
+    mutating func loadReported(_ byteCount: UInt64, by peer: PeerIdentity, at now: Instant) {
+        if Mutant.loadingPrimaryGivenUp.isPlanted { return }
+        guard state.nodes[peer.node] != nil else { return }
+        evidence.loaded(byteCount, by: peer.node, peer.boot, at: now)
+    }
+
     /// A member reports that its data is paused.
     ///
     /// - Parameter id: The id of the request that the member answers.
@@ -237,6 +245,20 @@ extension ClusterEngine {
     }
 
     // MARK: Members
+
+    /// Says how many bytes of its key files this process has read so far.
+    package mutating func keys(haveLoaded byteCount: UInt64) {
+        dataPath.keys(haveLoaded: byteCount)
+    }
+
+    /// Tells the leader how far this node has loaded its keys, so that a failover waits for it.
+    mutating func reportLoad(at now: Instant) {
+        guard let byteCount = dataPath.takeLoadReport(at: now), state.featureLevel >= .eighth,
+            let leader
+        else { return }
+        if raft.isLeader { return loadReported(byteCount, by: peerIdentity, at: now) }
+        outbox.ask(.loading(byteCount: byteCount), as: 0, to: address(of: leader))
+    }
 
     /// Handles the leader's request, during a failover, that this node pause its commands and
     /// replication and report its replication offset.

@@ -24,63 +24,6 @@ enum FailoverStep: Equatable, Sendable {
 /// From the beginning of an attempt until its end, the leader renews no lease of the shard. The
 /// controller keeps nothing that the log does not show: a new leader begins anew.
 struct FailoverController: Sendable {
-    /// The controller's view of a shard.
-    struct View {
-        let shard: Shard
-        /// Nobody can hold a lease for the shard after this instant.
-        let leaseEnd: Instant
-        /// The process of the primary that the log names has ended, for sure.
-        let hasEnded: Bool
-        /// The running operation for this shard.
-        let job: Job?
-        /// The replicas that could take over now.
-        let ready: [NodeID]
-        /// Whether the log has the entry of this attempt and has not applied it.
-        let isAppended: Bool
-        /// Whether clients hear of a write only when every member of the in-sync set has it.
-        var isSynchronous = false
-        /// Whether `sync` durability is configured, even if the primary has not applied it yet.
-        var isSyncOrdered = false
-        /// Whether a primary refuses writes while no replica is in sync.
-        var requiresReplicas = false
-        /// Whether the log has a change of the in-sync set that is not applied. The old primary may
-        /// apply it before the failover, and acknowledge writes that a dropped member lacks.
-        var isInSyncSetPending = false
-        /// The replication position at which the current primary took over. Data from the previous
-        /// primary is valid up to there.
-        let fork: StreamPosition?
-        let wallClock: Int64
-        /// Why automatic failover is off for the shard; nil if it is on.
-        var restraint: SkippedFailover.Reason?
-        /// The members of the cluster, with their promotion rules and zones.
-        var nodes = OrderedTable<ClusterNode>()
-        /// Replicas below this offset were too far behind when the primary was last heard.
-        var leastOffset: UInt64 = 0
-        /// The primary's recently reported replication offsets; nil if this leader has none.
-        var trail: StreamTrail?
-        /// The final replication position of the dead primary, if its witness has reported it.
-        var streamEnd: StreamPosition?
-        /// When this node learned that the primary's process has ended.
-        var endedAt: Instant?
-        /// The applied cluster state; set only while an attempt is under way.
-        var state: ClusterState?
-        /// Since when the primary has been missing; nil unless a live replica might be promoted
-        /// although it is not in sync (see ``CatchUpRule``).
-        var missingSince: Instant?
-        /// The end of the shard's last manual slot migration that this process has seen.
-        var closing: CatchUpRule.Closing?
-        /// The longest ``EngineSettings/restartWait`` of the shard's members.
-        var restartWait = Duration.zero
-        /// When a member last joined the in-sync set; nil unless the stream is archived.
-        var lastJoining: Instant?
-        /// The replicas that gossip reports as alive, while an attempt is under way.
-        var alive: [NodeID] = []
-        /// Whether the primary gets more time, although its lease has expired.
-        var isExcused = false
-        /// The time that is added to handover timeouts to allow for stalls of the machines.
-        var stallAllowance = Duration.zero
-    }
-
     private struct Return {
         /// The revision at which the returned node became the primary. The record is dropped when
         /// the shard gets another primary.
@@ -413,7 +356,9 @@ struct FailoverController: Sendable {
         }
         let waitingSince = returned[shard.id]?.at ?? waitStarts[shard.id]?.at
         let wait = max(restartWait, view.restartWait)
-        let isLate = waitingSince.map { $0.advanced(by: wait) <= now } ?? false
+        // A member that is loading its keys has returned, so the wait begins anew as it advances.
+        let waitStart = waitingSince.map { max($0, view.loadAdvancedAt ?? $0) }
+        let isLate = waitStart.map { $0.advanced(by: wait) <= now } ?? false
         let plan = FailoverPlan(
             FailoverPlan.Situation(
                 shard: shard, mode: attempt.mode, named: attempt.named, answers: attempt.answers,
@@ -481,20 +426,5 @@ struct FailoverController: Sendable {
         if attempt.job == nil { starts[attempt.id] = attempt.start }
         pauses[attempt.id] = now.advanced(by: Self.pause)
         return attempt.asked.map { .resume($0, attempt.id) }
-    }
-}
-
-extension FailoverController.View {
-    /// The primary's last reported replication position.
-    fileprivate var lastHeard: StreamPosition? {
-        trail.map { StreamPosition(history: shard.primarySince, offset: $0.end) }
-    }
-
-    /// Why automatic failover is off. A block on failovers is ignored if the primary's process has
-    /// certainly ended.
-    fileprivate func restraint(
-        behind fence: FailoverAccount.Fence
-    ) -> SkippedFailover.Reason? {
-        restraint == .blocked && fence == .ended ? nil : restraint
     }
 }

@@ -15,7 +15,8 @@ import WireCodec
 /// in-sync set: in `async` for a limited time, and in `sync` until an operator gives up the missing
 /// nodes. For a limited time it also waits for the other replicas, and one of them wins if it has
 /// more data of the same history. Only an operator can choose a member with damaged files, and no
-/// member with less data is chosen in its place.
+/// member with less data is chosen in its place. In `sync`, neither is any member outside the
+/// in-sync set, because the damaged files may hold acknowledged writes that it never had.
 struct FailoverPlan: Equatable, Sendable {
     /// A member's report of its replication position. The member has been paused since, so the
     /// report is still current.
@@ -77,16 +78,19 @@ struct FailoverPlan: Equatable, Sendable {
     /// The silent nodes that the failover waits for, because they may have more data than those
     /// that have answered.
     let awaited: [NodeID]
-    /// Whether the member with the most data has damaged files.
-    private let isDamaged: Bool
+    /// The member whose damaged files the failover waits for.
+    private let damaged: NodeID?
 
     init(_ situation: Situation) {
         let shard = situation.shard
         let members = ([shard.primary] + shard.replicas)
             .filter { $0 != shard.primary || situation.hasReturned }
         let judged = members.map { Judged($0, situation) }.sorted { $0.precedes($1) }
-        let first = judged.first { $0.isFit || situation.takesAnybody && $0.isAvailable }
-        isDamaged = first?.answer?.report.isDamaged == true && situation.mode != .unsafe
+        let first =
+            situation.damagedMemberInSync(among: judged)
+            ?? judged.first { $0.isFit || situation.takesAnybody && $0.isAvailable }
+        let isDamaged = first?.answer?.report.isDamaged == true && situation.mode != .unsafe
+        damaged = isDamaged ? first?.node : nil
         let awaited =
             isDamaged
             ? judged.filter { $0.answer == nil }.map(\.node)
@@ -125,15 +129,15 @@ struct FailoverPlan: Equatable, Sendable {
     /// Why there is no successor.
     var blocker: String {
         let names = awaited.map(\.short).joined(separator: ", ")
-        if isDamaged, let damaged = candidates.first {
+        if let damaged {
             guard awaited.isEmpty else {
                 return """
-                    node \(damaged.node.short) has a missing or damaged append-only log; start \
+                    node \(damaged.short) has a missing or damaged append-only log; start \
                     \(names), which may have the keys, or mount the log's volume if it is missing
                     """
             }
             return """
-                node \(damaged.node.short) has a missing or damaged append-only log; mount its \
+                node \(damaged.short) has a missing or damaged append-only log; mount its \
                 volume if it is missing, or else restart that node with --repair-keys
                 """
         }
@@ -285,6 +289,21 @@ extension FailoverPlan.Situation {
         // prefix of the last primary's.
         return judged.first {
             $0.verdict == .notInSync && $0.offset > fit.offset && !forbids($0.node)
+        }
+    }
+
+    /// Returns a member of the in-sync set whose damaged or missing files may hold the only copy of
+    /// acknowledged writes; nil unless the shard must wait for it.
+    ///
+    /// A primary that has written alone may come back with its volume unmounted. Its former replica
+    /// then has the most data, but lacks those writes.
+    fileprivate func damagedMemberInSync(among judged: [Judged]) -> Judged? {
+        if Mutant.staleReplicaPromoted.isPlanted { return nil }
+        guard mustHaveAll, mode != .unsafe, takesAnybody, !judged.contains(where: \.isFit) else {
+            return nil
+        }
+        return judged.first {
+            $0.answer?.report.isDamaged == true && shard.isInSync(anyOf: [$0.node])
         }
     }
 

@@ -59,7 +59,10 @@ extension Planner {
                     let absence =
                         member.maintenance == .granted
                         ? "is under maintenance" : "is down but may come back"
-                    let state = member.aliveFor == nil ? absence : "is not in sync yet"
+                    let delay =
+                        view.state.isLeftOutOfSync(member.id)
+                        ? "stays out of sync while it is impaired" : "is not in sync yet"
+                    let state = member.aliveFor == nil ? absence : delay
                     addBlocker(.waiting, .copies, subject, "\(name) \(state)")
                 }
             }

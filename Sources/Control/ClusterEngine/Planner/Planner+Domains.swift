@@ -91,7 +91,7 @@ extension Planner {
         let group = layout.groups[index]
         // Every shard must have all its replicas, because a shard that lacks one would take the
         // released replica for itself.
-        guard group.members.areOnOneHost, mayWaitForReplica(group),
+        guard group.members.areOnOneHost, mayWaitForReplica(group, giving: 1),
             group.members.allSatisfy({ !hasRecentDefect($0) && !isImpaired($0) }),
             layout.groups.allSatisfy({ !$0.isServing || $0.stayingCount >= copyCount }),
             let replica = surplus(of: group)
@@ -124,18 +124,20 @@ extension Planner {
     /// the replica that it has just released.
     mutating func fetchReplicaFromOtherHost(for index: Int) {
         let group = layout.groups[index]
-        guard mayWaitForReplica(group), !group.isTouched, let spare = bestSpare(for: group),
+        guard mayWaitForReplica(group, giving: 0), !group.isTouched,
+            let spare = bestSpare(for: group),
             (group.members + [layout.spares[spare]]).areOnOneHost, let donor = donor(for: group)
         else { return }
         freeReplica(of: donor, because: "\(group.name) needs a replica on another host")
     }
 
-    /// Whether the shard can afford to wait for a better placed replica. It cannot with synchronous
-    /// replication, where a missing replica stops writes or weakens their guarantee, nor if one of
-    /// its members has failed or is under maintenance.
-    private func mayWaitForReplica(_ group: Layout.Group) -> Bool {
-        view.state.settings.durability == .async && group.members.allSatisfy(\.isUsable)
-            && !group.hasMaintenance
+    /// Whether the shard can afford to give up so many replicas, and to wait for a better placed
+    /// one. It cannot if it would refuse writes meanwhile, nor if one of its members has failed or
+    /// is under maintenance.
+    private func mayWaitForReplica(_ group: Layout.Group, giving count: Int) -> Bool {
+        let keepsReplica = group.replicas.count { $0.inSync != nil } > count
+        return (keepsReplica || !view.state.settings.requiresReplicas)
+            && group.members.allSatisfy(\.isUsable) && !group.hasMaintenance
     }
 
     /// Whether the cluster is stable enough for two shards to swap replicas, which leaves one of

@@ -172,8 +172,8 @@ extension FindingRules {
                 : ("apply the autopilot's plan to separate the copies", .only(Self.applyPlan))
         }
         let limit =
-            state.settings.durability == .sync
-            ? "; with sync durability, the autopilot needs a spare to separate the copies" : ""
+            state.settings.requiresReplicas && spec.replicasPerShard < 2
+            ? "; writes need the only replica, so the autopilot cannot move it without a spare" : ""
         return ("add a spare on another host, or \(move)\(limit)", .only(Self.addNode))
     }
 
@@ -254,5 +254,19 @@ extension FindingRules {
         .request(
             method: "PUT", path: "/v1/nodes/\(node?.description ?? "HOST:PORT")/replication",
             body: #"{"primary_id": "\#(shard.primary)"}"#)
+    }
+}
+
+extension ClusterState {
+    /// Whether the shard's primary has come back with a damaged or missing append-only log, and the
+    /// leader has found no successor.
+    func awaitsDamagedPrimary(of shard: Shard) -> Bool {
+        let skipped = skippedFailovers.last {
+            $0.shard == shard.id && $0.primarySince == shard.primarySince
+        }
+        // A member that is incomplete for another reason has no position.
+        return skipped?.candidates.contains {
+            $0.node == shard.primary && $0.verdict == .incomplete && $0.position != nil
+        } == true
     }
 }

@@ -406,12 +406,14 @@ package struct FindingRules: Sendable {
         }
         let isAlive = view.health(of: shard.primary).isPresent
         let lost = view.isLost(shard.id) && acceptsChanges ? recovery(ofLost: shard.id) : nil
+        let isDamaged = isAlive && state.awaitsDamagedPrimary(of: shard)
         let needsUnsafe =
-            !isAlive && !hasSuccessor && acceptsChanges
+            (!isAlive || isDamaged) && !hasSuccessor && acceptsChanges
             && shard.replicas.contains { view.health(of: $0).isPresent }
         let unsafeRemedy = """
-            if the primary is permanently lost, accept the loss of the writes that the replicas \
-            lack with 'emberctl failover \(shard.id.short) --mode unsafe'
+            if the primary\(isDamaged ? "'s append-only log" : "") is permanently lost, accept the \
+            loss of the writes that the replicas lack with 'emberctl failover \(shard.id.short) \
+            --mode unsafe'
             """
         let failover = Finding.Command.request(
             method: "POST", path: "/v1/failovers?wait=60s",

@@ -34,6 +34,7 @@ package final class EffectProgress: Sendable {
     private let admission = Atomic<Int>(DiskAdmission.unlimited.rawValue)
     private let admitted = Atomic<UInt64>(unlimited)
     private let loads = Atomic<Bool>(false)
+    private let loaded = Atomic<UInt64>(0)
     private let isLinkStalled = Atomic<Bool>(false)
     private let isLinkRefused = Atomic<Bool>(false)
     private let listeners = Mutex<[@Sendable () -> Void]>([])
@@ -205,6 +206,11 @@ package final class EffectProgress: Sendable {
 
     /// Records whether the keys are being read from the disk.
     package func load(_ isLoading: Bool) { loads.store(isLoading, ordering: .relaxed) }
+
+    /// How many bytes of its key files this process has read at its start.
+    package var loadedByteCount: UInt64 { loaded.load(ordering: .relaxed) }
+
+    package func noteLoaded(_ byteCount: Int) { loaded.add(UInt64(byteCount), ordering: .relaxed) }
 
     /// Publishes which writes the disk has room for, valid until the stream passes `offset`.
     package func admit(_ next: DiskAdmission, through offset: UInt64 = unlimited) {

@@ -15,11 +15,13 @@ extension ReplicatedStore where Partitions: Sendable {
     ///   - acceptsLoss: Whether the operator wants what is left of damaged files to be served.
     ///   - skip: Gets the effects that have failed. Nil: such an effect ends the recovery.
     ///   - isEnded: Whether nobody needs the keys any more.
+    ///   - didRead: Gets the size of each record that is read.
     /// - Throws: ``AppendOnlyLogError``. If an effect cannot be executed, it names the file, and an
     ///   offset that may be some records behind the effect.
     func recover<Storage: Disk>(
         from disk: Storage, _ settings: AppendOnlyLogSettings, as writer: JournalWriter? = nil,
-        acceptsLoss: Bool = false, skip: ((SkippedEffects) -> Void)? = nil, isEnded: () -> Bool
+        acceptsLoss: Bool = false, skip: ((SkippedEffects) -> Void)? = nil, isEnded: () -> Bool,
+        didRead: (Int) -> Void = { _ in }
     ) throws(AppendOnlyLogError) -> RecoveredAppendOnlyLog<Storage> {
         let workers = RecoveryWorkers(keyspace, skipsFailures: skip != nil)
         defer { workers.end() }
@@ -33,6 +35,8 @@ extension ReplicatedStore where Partitions: Sendable {
             }
         } endFile: { () throws(LinkEnd) in
             try workers.finish()
+        } didRead: {
+            didRead($0)
         }
         skip?(workers.skipped)
         endRecovery(as: writer, lacking: recovered.loss, acceptsLoss: acceptsLoss)

@@ -75,7 +75,7 @@ extension ReplicationService {
         let recovered = try recovering.recover(
             from: disk, settings, as: writer, acceptsLoss: acceptsLoss,
             skip: skipLogger(if: acceptsLoss),
-            isEnded: { isLoadingEnded.load(ordering: .relaxed) })
+            isEnded: { isLoadingEnded.load(ordering: .relaxed) }, didRead: effects.noteLoaded)
         store.value = recovering
         let time = start.duration(to: NodeClock.now())
         report(recovered, in: time)
@@ -147,8 +147,8 @@ extension ReplicationService {
                 store.value?.isDamaged == true
                 ? """
                 waiting to copy the data from another node of the shard; start all nodes of the \
-                shard that are down, or mount a missing volume and restart this node; only if no \
-                node has the data, start this node once with --repair-keys
+                shard that are down, or mount a missing volume and restart this node; if its \
+                files are lost and no other node takes over, start this node once with --repair-keys
                 """
                 : "continuing with any writes that precede the damaged part"
             var metadata: Logger.Metadata = ["damage": "\(reason)"]

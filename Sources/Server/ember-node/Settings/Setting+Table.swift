@@ -343,8 +343,9 @@ extension Setting {
                 "restart-wait-ms", \.engine.restartWait, .milliseconds(0...86_400_000),
                 help: """
                     after all nodes of a shard have stopped, how long to wait for nodes that may \
-                    have newer data before a primary is chosen; the highest value set on the \
-                    shard's nodes or the Raft leader is used
+                    have newer data before a primary is chosen, not counting the time in which \
+                    they load their keys; the highest value set on the shard's nodes or the Raft \
+                    leader is used
                     """),
         ]
     }

@@ -168,10 +168,9 @@ struct SpecCensus {
 
     /// The copies in sync that the shard must keep when this member leaves it.
     func neededCopyCount(of shard: Shard, without node: NodeID, for goal: ClusterSpec.Goal) -> Int {
-        // "Without a spare, and only with `async` durability, two shards exchange replicas"
-        // (`autopilot.md`). They do so while no other shard lacks a member.
-        if goal == .failureDomains, state.settings.durability == .async,
-            isOnOneHost(members(of: shard)),
+        // "Without a spare, two shards exchange replicas" (`autopilot.md`). They do so while no
+        // other shard lacks a member.
+        if goal == .failureDomains, canSpareReplica, isOnOneHost(members(of: shard)),
             serving.allSatisfy({ members(of: $0).count == copyCount })
         {
             return copyCount - 1
@@ -180,6 +179,9 @@ struct SpecCensus {
         let isCluttered = shard.replicas.count(where: isUnreliable) > copyCount
         return isCluttered && !shard.isInSync(anyOf: [node]) ? 1 : copyCount
     }
+
+    /// An exchange needs a shard that "takes writes with one replica fewer" (`autopilot.md`).
+    private var canSpareReplica: Bool { !state.settings.requiresReplicas || copyCount > 2 }
 
     private func isOnOneHost(_ nodes: [ClusterNode]) -> Bool { Set(nodes.map(\.host)).count == 1 }
 
@@ -191,8 +193,7 @@ struct SpecCensus {
         else { return false }
         if spares.contains(where: { !isOnOneHost(own + [$0]) }) { return true }
         let mayExchange =
-            state.settings.durability == .async
-            && serving.allSatisfy { staying(in: $0).count >= copyCount }
+            canSpareReplica && serving.allSatisfy { staying(in: $0).count >= copyCount }
         guard mayExchange || !spares.isEmpty else { return false }
         return serving.map(members).filter { $0.allSatisfy(isUsable) }.contains { partner in
             partner.dropFirst().contains { replica in

@@ -50,10 +50,23 @@ final class FailoverChecker: Checker {
             guard isWhole(member.node, failover, for: node, in: world) else { continue }
             // A successor beyond the fork lacks only what the last primary has written.
             if isBeyondFork, member.position?.history != failover.primarySince { continue }
+            if hasStream(failover.successor.id, upTo: member.position, in: world) { continue }
             world.fail(
                 .successorLacksData,
                 "\(failover.successor.id.short) gets a shard whose data \(member.node.short) has")
         }
+    }
+
+    /// Whether the node has that part of an earlier history, although its data bears a later name.
+    /// Among replicas out of sync, the cluster promotes the one "that has the most data"
+    /// (`reference/backups.md`).
+    private func hasStream(_ id: NodeID, upTo position: StreamPosition?, in world: World) -> Bool {
+        let process = world.nodes.first { $0.identity?.node == id }?.process
+        guard let position, let store = process?.replicator.store, store.offset >= position.offset
+        else { return false }
+        return store.histories?.former.contains {
+            $0.history.since == position.history && $0.end >= position.offset
+        } == true
     }
 
     /// A process that comes back has no data, so it gets the shard only if no replica has some.

@@ -11,6 +11,7 @@ import WireCodec
 /// - A shard that could take writes takes them.
 /// - The verdict is true, and the impaired members are the sick ones.
 /// - A sick primary with a healthy replica in sync loses its shard.
+/// - Writes do not wait for a replica with a slow disk, unless they need it.
 /// - A replica that is sick, dead or cut off is replaced, if there is a healthy spare.
 /// - The autopilot gives no shard back to a node that has lost it to its fault.
 /// - A flapping node causes at most two failovers.
@@ -117,6 +118,9 @@ final class LastingFaultChecker: Checker {
         if couldServe || census.isWidespread, !census.isServed(shard) {
             add(.writableShardRefuses, "could take writes, and takes none", extraTime: backoff)
         }
+        for node in needlesslyAwaited(in: shard, census) {
+            add(.slowReplicaAwaited, "waits for \(census.world.describe(node))")
+        }
         guard mayAct, let spec = census.state.automation.spec else { return found }
         // "If the shard would then refuse writes for lack of a replica, the handover waits for a
         // spare" (`autopilot.md`).
@@ -141,6 +145,18 @@ final class LastingFaultChecker: Checker {
                 extraTime: spec.repairWait.components.seconds + backoff)
         }
         return found
+    }
+
+    /// An impaired replica "leaves the in-sync set as soon as it delays a write" (`durability.md`).
+    private func needlesslyAwaited(in shard: Shard, _ census: FaultCensus) -> [NodeID] {
+        let settings = census.state.settings
+        let copies = census.copies(of: shard)
+        guard settings.durability == .sync, census.isHealthy(shard.primary), census.isServed(shard),
+            copies.count(where: census.isHealthy) >= (settings.requiresReplicas ? 2 : 1)
+        else { return [] }
+        return copies.filter {
+            census.sickness(of: $0) == .diskSlow && census.state.ownImpairment(of: $0) != nil
+        }
     }
 
     /// In seconds. "If the successor gets the same impairment, the plan reports

@@ -162,6 +162,10 @@ package enum Rule: String, Sendable {
     case shardNotServed
     /// An acknowledged write is lost although the manual allows no such loss.
     case acknowledgedWriteLost
+    /// In `sync`, a replica that was not in sync replaces a primary with damaged files.
+    case staleReplicaPromoted
+    /// A restarted replica replaces a primary that is still loading its keys.
+    case loadingPrimaryReplaced
     /// The data of a member advances between its report and the leader's choice.
     case dataMovesAfterReport
 
@@ -287,6 +291,8 @@ package enum Rule: String, Sendable {
     case sickPrimaryKept
     /// A sick, dead or cut-off replica stays although there is a healthy spare.
     case sickReplicaKept
+    /// Writes wait for a replica with a slow disk although the shard could do without it.
+    case slowReplicaAwaited
     /// The autopilot gives a shard back to a node that has lost it to its fault.
     case faultyNodeLeadsAgain
     /// A flapping node causes more than two failovers.

@@ -1,6 +1,14 @@
 import ClusterService
 import EmberCluster
 
+/// How fast the disks of a run are. Times are in nanoseconds.
+package struct DiskConditions: Sendable {
+    /// The mean time of a flush.
+    package var latencyMean: Int64 = 300_000
+    /// A restarted process needs up to this much longer to load its keys.
+    package var loadTimeMax: Int64 = 0
+}
+
 /// How the writes of a run become safe, and how long disks and pretended replicas take for that.
 /// Times are in nanoseconds.
 struct StorageModel {
@@ -19,7 +27,7 @@ struct StorageModel {
     private var copyRandom: SplitMix64
 
     init(_ plan: Plan, _ streams: RandomStreams) {
-        latencyMean = plan.diskLatencyMean
+        latencyMean = plan.disk.latencyMean
         archive = plan.archive.map { ArchiveRun($0, streams) }
         diskRandom = streams.stream("disk")
         releaseRandom = streams.stream("release")
@@ -42,6 +50,10 @@ struct StorageModel {
     mutating func cutPower(of volume: SimVolume) { volume.losePower(using: &diskRandom) }
 
     // MARK: Key files
+
+    mutating func drawSlowLoad(upTo limit: Int64) -> Int64 {
+        limit == 0 ? 0 : Int64(promiseRandom.below(Int(limit / 1_000))) * 1_000
+    }
 
     mutating func drawLoadTime() -> Int64 { 100_000 + promiseRandom.exponential(mean: 50_000_000) }
 

@@ -43,7 +43,7 @@ extension Plan {
         if random.chance(500) { network.loss = random.below(20) }
         if random.chance(500) { network.duplication = random.below(50) }
         if random.chance(250) { network.corruption = random.below(10) }
-        diskLatencyMean = Int64(100 + random.below(2_000)) * 1_000
+        disk.latencyMean = Int64(100 + random.below(2_000)) * 1_000
         if random.chance(500) { settings.snapshotThreshold = UInt64(8 + random.below(60)) }
         settings.snapshotTail = UInt64(random.below(16))
         if random.chance(250) { settings.raft.appendEntryLimit = 1 + random.below(4) }

@@ -18,7 +18,7 @@ extension Plan {
         plan.clients.data = 0
         plan.synchronousShare = 0
         plan.hasWitness = random.chance(500)
-        plan.diskLatencyMean *= Int64(random.pick([1, 1, 10]))
+        plan.disk.latencyMean *= Int64(random.pick([1, 1, 10]))
         plan.settings.forming.replicasPerShard = replicas
         plan.settings.forming.writesSpec = false
         plan.settings.forming.founders = (0..<plan.nodeCount).shuffled(using: &random).map {

@@ -29,6 +29,24 @@ extension Plan {
         add(count: 5, lasting: 500...4_000, &random) { node, _ in .kill(node) }
     }
 
+    /// Replicas of the first node stop. It writes without them, and stops too. When all start
+    /// again, they may be slow to load their keys, or the primary may have lost them.
+    mutating func addLatePrimaries(_ random: inout SplitMix64) {
+        settings.restartWait = .seconds(3)
+        disk.loadTimeMax = random.pick([0, 8_000_000_000])
+        promisingShare = disk.loadTimeMax == 0 ? 1_000 : 200
+        let alone = Int64(1_500 + random.below(2_000)) * 1_000_000
+        let down = Int64(200 + random.below(1_000)) * 1_000_000
+        // The first two spares are its replicas.
+        for replica in nodeCount..<nodeCount + (random.chance(800) ? 2 : 1) {
+            schedule.add(Fault(at: 0, .kill(replica), for: alone + down))
+        }
+        let endings: [Fault.Action] =
+            disk.loadTimeMax == 0 ? [.loseKeys(0), .damageKeys(0)] : [.kill(0)]
+        schedule.add(Fault(at: alone, random.pick(endings), for: down))
+        faultDuration = 16_000_000_000
+    }
+
     /// Replicas fall behind the backlog, and something else fails while they are copied.
     mutating func addInterruptedCopies(_ random: inout SplitMix64) {
         backlogByteLimit = 1

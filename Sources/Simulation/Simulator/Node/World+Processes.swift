@@ -227,6 +227,8 @@ extension World {
         process.isTurnDue = false
         let ports = SimPorts(world: self, node: node, process: process)
         reportKeyDisk(of: node, process)
+        // A simulated load never hangs, so the time stands for its bytes.
+        process.engine.keys(haveLoaded: UInt64(time))
         process.engine.replication(isStalled: process.published.effects.isReplicationStalled)
         process.engine.primary(hasLostKeys: process.published.effects.hasPrimaryLostKeys)
         process.engine.clients(have: node.locksClientsOut ? .lockedOut : [])

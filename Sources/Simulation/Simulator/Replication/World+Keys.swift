@@ -51,7 +51,8 @@ extension World {
         guard let keyDisk = process.keyDisk else { return }
         process.engine.beginLoading()
         process.published.effects.load(true)
-        let end = time + storage.drawLoadTime()
+        let limit = node.bootCount > 1 ? plan.disk.loadTimeMax : 0
+        let end = time + storage.drawLoadTime() + storage.drawSlowLoad(upTo: limit)
         process.dataThread.lastTask = end
         schedule(.keys(.loaded), for: node, at: end)
         schedule(.keys(.tick), for: node, at: end + Self.keyInterval)

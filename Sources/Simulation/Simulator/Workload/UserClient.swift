@@ -16,7 +16,7 @@ extension Plan {
     static func changingUsers(_ random: inout SplitMix64) -> Plan {
         var plan = Plan.varied(nodeCount: 2 + random.below(5), spareCount: random.below(4), &random)
         plan.settings.snapshotByteThreshold = random.pick([4_000, 1 << 20])
-        plan.diskLatencyMean = Int64(1 + random.below(20)) * 1_000_000
+        plan.disk.latencyMean = Int64(1 + random.below(20)) * 1_000_000
         plan.clients.users = 4
         plan.clients.topology = 0
         plan.clients.data = 0

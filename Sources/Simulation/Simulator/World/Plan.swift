@@ -32,8 +32,7 @@ package struct Plan: Sendable {
     /// Whether the lease changes, and the timings of most processes follow it.
     package var followsLease = false
     package var network = NetworkConditions()
-    /// Mean of the exponential part of a disk operation, in nanoseconds; 100 µs come on top.
-    package var diskLatencyMean: Int64 = 300_000
+    package var disk = DiskConditions()
     /// The clocks run fast or slow by up to so many parts per million.
     package var driftMax: Int64 = 100
     package var clients = ClientMix()

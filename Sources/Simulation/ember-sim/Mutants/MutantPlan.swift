@@ -50,7 +50,7 @@ enum MutantPlan {
         case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]
         case .unlistedLacksMigration, .commitBeforeReplicas: ["late-replicas"]
         case .voterRemoved, .failedNodeLeadsAgain, .impairedReplicaKept, .impairedPrimaryKept,
-            .widespreadFaultChased:
+            .widespreadFaultChased, .slowReplicaAwaited:
             ["lasting-faults", "autopilot-harm"]
         case .stepGuardIgnored, .massFailureRepaired, .repairWaitSkipped, .removedBeforeSuccessor,
             .operatorOverruled, .handoverForced, .spareIgnoresDomain, .primariesNeverRest:
@@ -101,6 +101,7 @@ enum MutantPlan {
         case .unfinishedBaseCounts, .oldKeysRemovedEarly: ["power-cuts", "failovers"]
         case .unwrittenAcknowledged: ["full-key-disks"]
         case .damageTakenForTornEnd, .damagedPrimaryLeads: ["damaged-keys"]
+        case .staleReplicaPromoted, .loadingPrimaryGivenUp: ["late-primaries"]
         case .completeFilesForgotten, .divergedWritesDropped: ["broken-copies", "failovers"]
         case .departedWritesDropped: ["late-returns"]
         case .oldHashReported, .pausedStillServes, .attemptsMix: ["slot-moves"]

@@ -244,20 +244,39 @@ extension FailoverPlanTests {
         }
     }
 
-    @Test func `restarted replicas wait ten seconds for the last primary`() {
+    /// - Parameter loadTime: For so many seconds the primary's load advances. Then it hangs.
+    @Test(arguments: [0, 25])
+    func `restarted replicas wait ten seconds for the last primary`(loadTime: Int) {
+        var evidence = FailoverEvidence()
         var controller = FailoverController(restartWait: .seconds(10))
         var now = Instant(nanoseconds: 50_000_000_000)
         let begin = now
         let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
         let answers = [2, 3].map { recovered($0, 100) }
-        while now < begin.advanced(by: .seconds(20)) {
-            let steps = controller.nextSteps(for: view(shard, leaseEnd: .zero), at: now)
+        while now < begin.advanced(by: .seconds(60)) {
+            let loaded = min(begin.duration(to: now), .seconds(loadTime)).wholeMilliseconds
+            evidence.loaded(UInt64(loaded), by: shard.primary, 2, at: now)
+            var seen = view(shard, leaseEnd: .zero)
+            seen.loadAdvancedAt = evidence.lastLoadAdvance(of: [shard.primary])
+            let steps = controller.nextSteps(for: seen, at: now)
             if steps.contains(where: { if case .append = $0 { true } else { false } }) { break }
             for answer in answers { controller.quiesced(answer, of: request, at: now) }
             now = now.advanced(by: .milliseconds(50))
         }
-        let time = begin.duration(to: now)
+        let time = begin.duration(to: now) - .seconds(loadTime)
         #expect(time >= .seconds(10) && time < .seconds(12), "\(time)")
+    }
+
+    @Test func `a restarted load advances, unless the node keeps crashing`() {
+        var evidence = FailoverEvidence()
+        let starts = [0, 20, 40, 60, 80, 200]
+        let counted = starts.enumerated().map { number, second in
+            let now = Instant.zero.advanced(by: .seconds(second))
+            let boot = Boot(epoch: BootEpoch(number + 1), nonce: 1)
+            evidence.loaded(UInt64(900 - number), by: shard.primary, boot, at: now)
+            return evidence.lastLoadAdvance(of: [shard.primary]) == now
+        }
+        #expect(counted == [true, true, true, false, false, true])
     }
 
     @Test func `an old failure does not make an empty primary win`() {

@@ -105,6 +105,26 @@ import WireCodec
         #expect(plan([damaged], mode: .unsafe, hasReturned: true).successor == damaged)
     }
 
+    /// - Parameter offset: The end of what the primary could load; 0 for a missing directory.
+    @Test(arguments: [0, 50] as [UInt64])
+    func `in sync a stale replica does not replace a damaged primary`(offset: UInt64) {
+        let damaged = answer(1, offset, isComplete: false, boot: 2, isRecovered: true)
+        let stale = recovered(4, 90)
+        let others = [answer(2, nil), answer(3, nil), stale]
+        func choice(_ primary: FailoverPlan.Answer, _ mode: FailoverAccount.Mode) -> FailoverPlan {
+            let answers = [primary] + others
+            return plan(answers, mode: mode, hasReturned: true, isLate: true, isSyncOrdered: true)
+        }
+        #expect(choice(damaged, .forced).successor == nil)
+        #expect(choice(damaged, .forced).blocker.hasPrefix("node \(Self.node(1).short) has a miss"))
+        #expect(choice(damaged, .unsafe).successor == stale)
+        // The operator has accepted the loss with --repair-keys, or the node has no disk.
+        #expect(choice(answer(1, nil, boot: 2), .forced).successor == stale)
+        let listed = recovered(2, 80)
+        #expect(
+            plan([damaged, listed], hasReturned: true, isSynchronous: true).successor == listed)
+    }
+
     @Test func `a returned primary that answers late is not replaced by an unfit replica`() {
         for unfit in [answer(2, nil, boot: 2, isRecovered: true), answer(2, nil), answer(4, 10)] {
             #expect(plan([unfit], hasReturned: true, isLate: true).successor == nil)

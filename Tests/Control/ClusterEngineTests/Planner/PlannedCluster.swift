@@ -228,7 +228,9 @@ struct PlannedCluster {
         }
         for (id, count) in before {
             let left = state.shards[id].map(copyCount) ?? 0
-            let mayExchange = onOneHost.contains(id) && state.settings.durability == .async
+            let mayExchange =
+                onOneHost.contains(id)
+                && (!state.settings.requiresReplicas || spec.replicasPerShard > 1)
             let needed = spec.replicasPerShard + (mayExchange ? 0 : 1)
             #expect(left >= min(count, needed), "after \(history)")
         }

@@ -64,6 +64,21 @@ import Testing
         #expect(ClusterSummary(cluster.view).health == .healthy && cluster.plan.isConverged)
     }
 
+    @Test(
+        arguments: [("23 11", .degrade), ("234 111", .refuse)]
+            as [(String, ClusterSettings.WithoutReplicas)])
+    func `with sync, shards exchange replicas if they take writes meanwhile`(
+        shards: String, withoutReplicas: ClusterSettings.WithoutReplicas
+    ) {
+        var cluster = cluster(shards)
+        cluster.useSync()
+        cluster.apply(.configure(SettingsChange(\.withoutReplicas, withoutReplicas)))
+        cluster.run()
+        #expect(
+            cluster.history.map { $0.prefix { $0 != " " } } == ["release", "add", "release", "add"])
+        #expect(ClusterSummary(cluster.view).health == .healthy && cluster.plan.isConverged)
+    }
+
     @Test func `only one shard at a time lacks its replica`() {
         var cluster = cluster("11 22 33 44")
         for _ in 0..<8 {
