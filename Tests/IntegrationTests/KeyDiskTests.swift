@@ -111,6 +111,38 @@ extension RealProcesses {
             }
         }
 
+        @Test func `an unsafe failover succeeds when the damaged primary has the most data`()
+            async throws
+        {
+            try await withShard(replicaCount: 1, options: ["--restart-wait-ms", "100"]) { nodes in
+                let primary = nodes[0]
+                let client = nodes[2].client
+                let settings = #"{"durability":"sync","sync_without_replicas":"degrade"}"#
+                try #require(
+                    try await client.send("PATCH", "/v1/cluster/config", settings).status == 200)
+                try await nodes[1].kill()
+                try await eventually("the primary writes alone") {
+                    try await fill(primary.client, count: 100, size: 20_000) == 100
+                }
+                #expect(try await primary.terminate() == .exited(0))
+                try await damage(primary)
+                try await primary.start()
+                try await nodes[1].start()
+                try await eventually("the outage explains why the replica is behind") {
+                    let all = try await client.get("/v1/cluster/findings").json["findings"].list
+                    let found = all.first { $0["code"].string == "slots_unserved" }
+                    return found?["remedy"].string?.contains("--mode unsafe") == true
+                        && found?["evidence"].string?.contains("is not in sync") == true
+                }
+                let shard = try await primary.client.redis("CLUSTER", "MYSHARDID")
+                let request = #"{"shard_id":"\#(shard)","mode":"unsafe"}"#
+                let reply = try await client.send("POST", "/v1/failovers?wait=60s", request)
+                #expect(reply.text.contains(#""succeeded""#), "\(reply.text)")
+                try await Cluster.wait(nodes.map(\.client))
+                #expect((30...60).contains(Int(try await primary.client.redis("DBSIZE")) ?? 0))
+            }
+        }
+
         @Test func `a damaged primary waits for its replicas, and gets its keys from them`()
             async throws
         {

@@ -198,7 +198,12 @@ package struct InSyncWatch: Sendable {
         noteLinks(replicas)
         noteAbsent(replicas, at: now)
         noteAdvances(replicas, at: now)
-        updateCandidates(replicas, end: end, at: now)
+        // The members that an impaired replica may leave the writes to. It begins to join as soon
+        // as the last of them fails, and not only when the log has removed that one.
+        let present = committed.filter { member in
+            replicas.contains { $0.member == member && isClose($0, settings.joinLagLimit) }
+        }
+        updateCandidates(replicas, beside: present, end: end, at: now)
         listAwaited()
         if awaited.isEmpty { released = max(released, end) }
         release { member in
@@ -230,7 +235,7 @@ package struct InSyncWatch: Sendable {
                 && (!isMoving || replica.silence <= Self.moveLimit + allowance)
         }
         let slow = replicas.filter {
-            $0.lag >= Self.impairedLagLimit && isLeftOut($0.member, beside: staying)
+            $0.lag >= Self.impairedLagLimit && isLeftOut($0.member, beside: present)
         }
         staying.removeAll { member in slow.contains { $0.member == member } }
         target = (staying + joining).sorted()
@@ -310,13 +315,8 @@ package struct InSyncWatch: Sendable {
     }
 
     private mutating func updateCandidates(
-        _ replicas: [ReplicaProgress], end: UInt64, at now: Instant
+        _ replicas: [ReplicaProgress], beside present: [InSyncMember], end: UInt64, at now: Instant
     ) {
-        // An impaired replica begins to join as soon as the last healthy member fails, and not only
-        // when the log has removed that one.
-        let present = committed.filter { member in
-            replicas.contains { $0.member == member && isClose($0, settings.joinLagLimit) }
-        }
         let close = replicas.filter {
             !committed.contains($0.member) && isClose($0, settings.joinLagLimit)
                 && !isLeftOut($0.member, beside: present)

@@ -122,8 +122,9 @@ package struct ReadinessCheck: Sendable {
                 .keysLoaded, false,
                 """
                 the node's data files are damaged or missing; start all other nodes of its shard \
-                so that it can sync, or mount its missing volume and restart it; if its files \
-                are lost and no other node takes over, start it once with --repair-keys
+                so that it can sync, or mount its missing volume and restart it; if no other \
+                node takes over, start it once with --repair-keys to continue without the \
+                damaged or missing writes
                 """)
         }
         return ReadinessCheck(

@@ -86,6 +86,10 @@ import Testing
         var lonely = watch
         lonely.update([slow, progress(Self.second, 50, silence: 2_000)], end: 60, at: time(200))
         #expect(lonely.takeRequest() == [Self.first])
+        // Beside a member that lags too much to join, it would come back at once, so it stays.
+        var lagging = watch
+        lagging.update([slow, progress(Self.second, 50, lag: 700)], end: 60, at: time(200))
+        #expect(lagging.takeRequest() == nil)
         watch.update([slow, progress(Self.second, 60)], end: 60, at: time(200))
         #expect(watch.takeRequest() == [Self.second])
         watch.apply([Self.second])

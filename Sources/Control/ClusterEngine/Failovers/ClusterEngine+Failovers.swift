@@ -171,7 +171,10 @@ extension ClusterEngine {
         if let record = state.failovers.first(where: { $0.account.job == job.id }) {
             let reason =
                 "the primary restarted with the most recent data, so it remains the primary"
-            let isKept = record.primary == record.formerPrimary && request.successor == nil
+            // An unsafe failover asks for an end to the wait, whichever member has the most data.
+            let isKept =
+                record.primary == record.formerPrimary && request.successor == nil
+                && request.mode != .unsafe
             status = isKept ? .failed(.notReady(reason)) : .succeeded
         } else if let shard = state.shards[request.shard] {
             if shard.primary == request.successor {

@@ -98,6 +98,9 @@ extension FindingRules {
                 of: [(.nodeImpaired, subject)],
                 adding: "the replica is not in sync with its primary")
         }
+        // No replica can sync with a primary whose keys are damaged.
+        let isStuck = state.shards[node.shard].map(state.awaitsDamagedPrimary) == true
+        let outage: [Finding.Whole] = isStuck ? [(.slotsUnserved, "shard:\(node.shard)")] : []
         let finding = Finding(
             .replicaBehind, of: subject, evidence,
             remedy: """
@@ -105,7 +108,7 @@ extension FindingRules {
                 connection to the primary
                 """,
             .only(link)
-        ).part(of: refusal(.noReplica, in: node.shard), adding: evidence)
+        ).part(of: outage + refusal(.noReplica, in: node.shard), adding: evidence)
         return attributed(finding, toMaintenanceOf: id)
     }
 

@@ -147,8 +147,9 @@ extension ReplicationService {
                 store.value?.isDamaged == true
                 ? """
                 waiting to copy the data from another node of the shard; start all nodes of the \
-                shard that are down, or mount a missing volume and restart this node; if its \
-                files are lost and no other node takes over, start this node once with --repair-keys
+                shard that are down, or mount a missing volume and restart this node; if no \
+                other node takes over, start this node once with --repair-keys to continue without \
+                the damaged or missing writes
                 """
                 : "continuing with any writes that precede the damaged part"
             var metadata: Logger.Metadata = ["damage": "\(reason)"]

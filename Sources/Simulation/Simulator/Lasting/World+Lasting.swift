@@ -48,13 +48,18 @@ extension World {
 
     /// Copies beyond the spec do not count. Nor do those on a disk that hangs: "A primary whose
     /// fsync hangs cannot record its new role, so it does not count as a replica after a handover"
-    /// (`autopilot.md`).
+    /// (`autopilot.md`). A slow replica that follows its primary does count, although it "stays out
+    /// until it has recovered" (`durability.md`).
     private func countRedundancy(in census: FaultCensus) {
         var record = autopilotRun.service
         record.voterCount = max(record.voterCount, census.voterCount)
         let wanted = 1 + plan.replicaCount / plan.nodeCount
         for (index, entry) in record.shards.enumerated() {
-            let copies = census.state.shards[entry.id].map(census.copies) ?? []
+            guard let shard = census.state.shards[entry.id] else { continue }
+            let slow = shard.replicas.filter {
+                census.state.isLeftOutOfSync($0) && census.sickness(of: $0) != nil
+            }
+            let copies = Set(census.copies(of: shard) + slow)
             let count = copies.count { census.sickness(of: $0) != .fsyncOverdue }
             record.shards[index].copyCount = max(entry.copyCount, min(count, wanted))
         }
