@@ -31,7 +31,7 @@ extension AppendOnlyLog {
     ///   - take: Gets the records that make up the store, in order.
     ///   - endFile: Called behind the last record of each file. What `take` has put off is done
     ///     here, so that an error names the right file.
-    ///   - didRead: Gets the size of each record that is read. Most records are read twice.
+    ///   - didRead: Gets the size of each piece that is read, in each of up to three passes.
     /// - Throws: ``AppendOnlyLogError``, also for damage that is not repaired.
     package static func recover(
         on disk: Storage, settings: AppendOnlyLogSettings = AppendOnlyLogSettings(),
@@ -42,7 +42,7 @@ extension AppendOnlyLog {
         let scan = try AppendOnlyLogScan(disk, knowing: settings.versions, didRead: didRead)
         if let damage = scan.damage, !acceptsLoss, !scan.hasPeers { throw damage }
         let id = scan.damage == nil ? nil : try setAsideID(for: scan, on: disk)
-        try repair(scan, settingAside: id, on: disk)
+        try repair(scan, settingAside: id, on: disk, didRead)
         try replay(scan, on: disk, take, endFile, didRead)
         let hasCheckpoint = try id == nil ? ensureCheckpoint(for: scan, on: disk) : true
         let setAside = try hasFiles(of: id, on: disk) ? id : nil
@@ -95,7 +95,8 @@ extension AppendOnlyLog {
 
     /// Each step leaves a log that the next process reads in the same way.
     private static func repair(
-        _ scan: AppendOnlyLogScan, settingAside id: SetAsideID?, on disk: Storage
+        _ scan: AppendOnlyLogScan, settingAside id: SetAsideID?, on disk: Storage,
+        _ didRead: (Int) -> Void
     ) throws(AppendOnlyLogError) {
         for name in scan.surplus.reversed() { try remove(name, settingAside: id, on: disk) }
         try onDisk { () throws(DiskError) in
@@ -112,7 +113,7 @@ extension AppendOnlyLog {
                 }
                 try disk.truncate(last.name, to: last.byteCount)
             }
-            try writeUnflushedAgain(scan, on: disk)
+            try writeUnflushedAgain(scan, on: disk, didRead)
             // A killed process may have left bytes that only the kernel has.
             for segment in scan.segments { try disk.flush(segment.name) }
             if !scan.segments.isEmpty { try disk.flushDirectory() }
@@ -122,7 +123,7 @@ extension AppendOnlyLog {
     /// After a failed flush, Linux keeps pages that look written, and later flushes pass over them.
     /// The next power cut would leave a hole among records that count as flushed.
     private static func writeUnflushedAgain(
-        _ scan: AppendOnlyLogScan, on disk: Storage
+        _ scan: AppendOnlyLogScan, on disk: Storage, _ didRead: (Int) -> Void
     ) throws(DiskError) {
         guard let mark = scan.firstUnflushed, mark.number < scan.nextNumber else { return }
         let portion = 1 << 20
@@ -130,6 +131,7 @@ extension AppendOnlyLog {
             let start = segment.firstNumber < mark.number ? mark.offset : 0
             for offset in stride(from: start, to: segment.byteCount, by: portion) {
                 let bytes = try disk.read(segment.name, from: offset, count: portion)
+                didRead(bytes.count)
                 do throws(DiskError) {
                     try disk.write(bytes, to: segment.name, at: offset)
                 } catch {
