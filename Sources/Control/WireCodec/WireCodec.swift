@@ -12,7 +12,7 @@
 //   - `list` is a varint count and the elements.
 //   - An optional is one byte, 0 or 1, and the value if 1.
 //   - A `record` is a u32 length and that many bytes. Its reader skips the fields that it does not
-//     know, which stand at the end.
+//     know, which stand at the end. New fields go into a tail, as `TaggedFields.swift` describes.
 //   - A type does not say its own version: the frame, datagram or file around it does.
 
 /// A value with one binary form.
