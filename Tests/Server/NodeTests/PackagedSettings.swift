@@ -14,8 +14,8 @@ enum PackagedSettings {
         return ([configurationHead] + groups).joined(separator: "\n\n") + "\n"
     }
 
-    /// The command line of the unit has these, so the file cannot change them.
-    private static let setByUnit = ["port", "data-dir"]
+    /// The unit sets these, so the file cannot change them.
+    private static let setByUnit = ["port", "data-dir", "require-auth"]
 
     private static let configurationHead = """
         # The settings of all nodes on this machine; see ember-node(8).
@@ -24,9 +24,10 @@ enum PackagedSettings {
         # /var/lib/ember/6379. A node reads this file at its start. Settings for that node
         # alone go into /etc/ember/6379.env, as lines like EMBER_MAX_MEMORY=4000000000.
         #
-        # Without any setting a node listens on loopback, and asks for no credentials. For a
-        # network, set bind, cluster-secret-file, bootstrap-token-file and tls-cert-file. With
-        # founders, the nodes then form their cluster by themselves.
+        # A node needs credentials, even on loopback: run ember-make-credentials, or turn that
+        # off with EMBER_REQUIRE_AUTH=no in /etc/ember/6379.env. For a network, set bind,
+        # cluster-secret-file, bootstrap-token-file and tls-cert-file. With founders, the nodes
+        # then form their cluster by themselves.
         #
         # A value below is the default. Of two lines with the same name, the later one counts.
         """

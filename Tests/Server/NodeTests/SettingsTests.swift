@@ -346,6 +346,16 @@ import Testing
         }
         // Without a certificate, tokens would cross the network in clear.
         #expect(problem(both + ["--bind", "10.0.0.1"]).contains("--insecure-bind"))
+        #expect(problem(both + ["--require-auth", "yes"]) == "")
+    }
+
+    @Test func `a node that requires authentication names the command that makes credentials`() {
+        let bare = ["--data-dir", "/tmp/d", "--port", "7001"]
+        let problems = read(bare, environment: ["EMBER_REQUIRE_AUTH=yes"]).problems
+        #expect(problems.count == 1)
+        #expect(problems.joined().contains("run ember-make-credentials"))
+        #expect(problems.joined().contains("EMBER_REQUIRE_AUTH=no into /etc/ember/7001.env"))
+        #expect(read(bare, environment: ["EMBER_REQUIRE_AUTH=no"]).problems == [])
     }
 
     @Test func `timing that contradicts itself is refused`() {

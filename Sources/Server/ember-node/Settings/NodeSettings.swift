@@ -26,6 +26,8 @@ struct NodeSettings {
     var dataDirectory = ""
     var bind = "127.0.0.1"
     var allowsInsecureBind = false
+    /// The systemd unit sets it, because every user of a server can reach its loopback address.
+    var requiresAuthentication = false
     var port = 6379
     /// The reader derives these two from ``port``, and the host from ``bind``, unless they are set.
     var httpPort = 0
@@ -363,7 +365,16 @@ struct SettingsReader {
     }
 
     private mutating func checkBootstrapToken() {
-        guard let file = settings.bootstrapTokenFile else { return }
+        guard let file = settings.bootstrapTokenFile else {
+            guard settings.requiresAuthentication else { return }
+            return problems.append(
+                """
+                \(origin("require-auth")): this node needs credentials, even on loopback, but no \
+                bootstrap-token-file is set; run ember-make-credentials as root to create them, or \
+                put EMBER_REQUIRE_AUTH=no into /etc/ember/\(settings.port).env to let every local \
+                user in
+                """)
+        }
         let origin = origin("bootstrap-token-file")
         if settings.secretFile == nil || settings.secretPhase != .required {
             problems.append(

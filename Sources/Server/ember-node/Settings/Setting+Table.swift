@@ -111,6 +111,12 @@ extension Setting {
                     its token; even an empty file disables the user 'default'
                     """),
             Setting(
+                "require-auth", \.requiresAuthentication, .flag,
+                help: """
+                    refuse to start without --bootstrap-token-file, even on loopback; the systemd \
+                    unit turns this on
+                    """),
+            Setting(
                 "public-metrics", \.hasPublicMetrics, .flag,
                 help: "serve /metrics and the details of /readyz without authentication"),
             Setting(
