@@ -211,9 +211,10 @@ extension ClusterEngine {
             return
         }
         let level = settings.highestLevel
-        let lease = settings.leaseLength
-        proposeInternally(
-            .found(founder: local.id, address: local.address, at: level, lease: lease), at: now)
+        let entry = ClusterCommand.found(
+            founder: local.id, address: local.address, at: level, lease: settings.leaseLength,
+            durability: level >= .eighth ? settings.durability : nil)
+        proposeInternally(entry, at: now)
     }
 
     // MARK: Snapshots

@@ -60,6 +60,10 @@ package struct EngineSettings: Sendable {
     /// in force is ``ClusterEngine/leaseLength``.
     package var leaseLength = ClusterSettings.defaultLeaseLength
 
+    /// The durability of a cluster that this node founds. Default `sync`. A cluster that exists
+    /// keeps its own.
+    package var durability = ClusterSettings.Durability.sync
+
     /// ε: the largest difference in rate between two clocks, in thousandths. It is 10 (1 %), far
     /// above real oscillators. It is no setting, because all nodes must assume the same.
     package let clockDriftPermille: Int64 = 10

@@ -131,6 +131,7 @@ extension BusRequest: WireCodable {
         case .formation(let status, let cluster):
             writer.kind(38, status)
             writer.optional(cluster)
+            status.encodeTail(into: &writer)
         case .query(.weights(let measure)): writer.kind(11, measure)
         case .query(.moves): writer.uint8(12)
         case .query(.room): writer.uint8(13)
@@ -160,7 +161,10 @@ extension BusRequest: WireCodable {
             self = .pendingImpairments(
                 try reader.list("impairments", limit: ClusterState.nodeLimit))
         case 34: self = .loading(byteCount: try reader.counter("loaded bytes"))
-        case 38: self = .formation(try reader.value(), joining: try reader.optional("cluster"))
+        case 38:
+            let status: FormationStatus = try reader.value()
+            let cluster: ClusterID? = try reader.optional("cluster")
+            self = .formation(try status.withTail(from: &reader), joining: cluster)
         case 11: self = .query(.weights(try reader.value()))
         case 12: self = .query(.moves)
         case 13: self = .query(.room)
@@ -201,6 +205,7 @@ extension BusReply: WireCodable {
         case .formation(let status, let enrollment):
             writer.kind(38, status)
             writer.optional(enrollment)
+            status.encodeTail(into: &writer)
         case .queried(.weights(let weights)): writer.kind(13, weights)
         case .queried(.moves(let moves)):
             writer.uint8(14)
@@ -234,7 +239,10 @@ extension BusReply: WireCodable {
         case 11: self = .withdrawn(nonce: try reader.uint64("nonce"))
         case 12: self = .quiesced(try reader.value())
         case 30: self = .report(try reader.value())
-        case 38: self = .formation(try reader.value(), try reader.optional("enrollment"))
+        case 38:
+            let status: FormationStatus = try reader.value()
+            let enrollment: Enrollment? = try reader.optional("enrollment")
+            self = .formation(try status.withTail(from: &reader), enrollment)
         case 13: self = .queried(.weights(try reader.value()))
         case 14: self = .queried(.moves(try reader.records("moves", limit: MoveStatus.countLimit)))
         // The limit is one, because a primary reports only its own shard.

@@ -2,7 +2,8 @@ import EmberCluster
 
 // The byte layouts of the Raft log's commands with kind numbers from 32 on. The number is followed
 // by a length-prefixed record, so that a later version can add fields:
-//   32 found         founder, address, feature level, and a lease length if it names one
+//   32 found         founder, address, feature level, and a lease length if it names one or has a
+//                    tail; tagged: 1 durability
 //   33 raise level   feature level, varint seen
 //   34 admit node    admission, varint level
 //   35 replicate     node, shard, optional varint epoch
@@ -33,12 +34,14 @@ extension ClusterCommand {
     /// Encodes a command whose kind number is 32 or higher, as that number and a record.
     func encodeRecord(into writer: inout WireWriter) {
         switch self {
-        case .found(let founder, let address, let level, let lease):
+        case .found(let founder, let address, let level, let lease, let durability):
             writer.record(kind: 32) { writer in
                 writer.value(founder)
                 writer.value(address)
                 writer.value(level)
-                if let lease { writer.leaseLength(lease) }
+                guard lease != nil || durability != nil else { return }
+                writer.leaseLength(lease ?? ClusterSettings.defaultLeaseLength)
+                writer.tagged(1, durability)
             }
         case .raiseLevel(let level, let seen):
             writer.record(kind: 33) { writer in
@@ -107,7 +110,8 @@ extension ClusterCommand {
         case 32:
             self = .found(
                 founder: try reader.value(), address: try reader.value(), at: try reader.value(),
-                lease: try reader.trailingLeaseLength())
+                lease: try reader.trailingLeaseLength(),
+                durability: try reader.tagged(1, "durability"))
         case 33: self = .raiseLevel(try reader.value(), seen: try reader.counter("seen"))
         case 48: self = .expireLeases(before: try reader.counter("revision"))
         case 49:
@@ -157,5 +161,13 @@ extension ClusterCommand {
             self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
         default: self = try Self(jobUpdate: kind, from: &reader)
         }
+    }
+}
+
+extension ClusterSettings.Durability: WireCodable {
+    package func encode(into writer: inout WireWriter) { writer.uint8(rawValue) }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self = try reader.choice("durability")
     }
 }

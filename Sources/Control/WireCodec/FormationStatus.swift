@@ -3,7 +3,8 @@ package import EmberCluster
 // The byte layouts of the messages by which new nodes form a cluster:
 //
 // FormationStatus  stage u8, u64 digest, varint founders, varint replicas, bool is founder,
-//                  bool is closed by file, bool has leader, optional attempt, keyspace u8
+//                  bool is closed by file, bool has leader, optional attempt, keyspace u8. Its
+//                  message ends with the tagged flag 1 if the durability is async
 // Enrollment       0 granted, or 1 and an error
 
 /// A node's progress in forming a cluster without an operator. New nodes exchange it with the
@@ -42,6 +43,8 @@ package struct FormationStatus: Hashable, Sendable {
     package var replicasPerShard = 0
     /// Whether the cluster that the node would found has hash slots or numbered databases.
     package var keyspace = KeyspaceKind.slots
+    /// The durability of the cluster that the node would found.
+    package var durability = ClusterSettings.Durability.sync
     /// Whether the node is in its own list of founders.
     package var isFounder = false
     /// Whether the node has a bootstrap token file, and so lets no anonymous client start a join.
@@ -86,6 +89,18 @@ extension FormationStatus: WireCodable {
         hasLeader = try reader.bool("has leader")
         promise = try reader.optional("promise")
         keyspace = try reader.choice("keyspace")
+    }
+
+    /// Writes the fields that stand at the end of the message, where release 0.8.0 skips them.
+    func encodeTail(into writer: inout WireWriter) {
+        writer.tagged(1, flag: durability == .async)
+    }
+
+    /// Returns this status with the fields at the end of its message.
+    func withTail(from reader: inout WireReader) throws(WireError) -> FormationStatus {
+        var status = self
+        if try reader.taggedFlag(1, "is async") { status.durability = .async }
+        return status
     }
 }
 

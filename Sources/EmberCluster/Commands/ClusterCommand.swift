@@ -68,8 +68,12 @@ public enum ClusterCommand: Hashable, Sendable {
     case blockJob(JobID, [JobBlocker])
     /// The first entry of a cluster of one: its founder, with an empty shard.
     ///
-    /// `lease` is the first ``ClusterSettings/leaseLength``; nil for the default.
-    case found(founder: NodeID, address: NodeAddress, at: FeatureLevel, lease: Duration? = nil)
+    /// `lease` is the first ``ClusterSettings/leaseLength``; nil for the default. `durability` is
+    /// the first ``ClusterSettings/durability``, and also chooses
+    /// ``ClusterSettings/WithoutReplicas/auto``. It needs level 8; nil keeps the initial values.
+    case found(
+        founder: NodeID, address: NodeAddress, at: FeatureLevel, lease: Duration? = nil,
+        durability: ClusterSettings.Durability? = nil)
     /// Raises the feature level, after checking that every member's binary supports it. Refused if
     /// a node was admitted after revision `seen`, because that node was not checked.
     case raiseLevel(FeatureLevel, seen: Revision)

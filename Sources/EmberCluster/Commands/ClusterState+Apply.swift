@@ -73,10 +73,11 @@ extension ClusterState {
         case .arriveNode(let id, let nonce): return arrive(id, nonce)
         case .blockJob(let id, let blockers):
             return set(\.blockers, of: id, to: blockers, index)
-        case .found(let founder, let address, let level, let lease):
+        case .found(let founder, let address, let level, let lease, let durability):
             guard nodes.isEmpty else { return .unchanged }
             featureLevel = level
             settings.leaseLength = lease
+            if let durability { settings = SettingsChange(founding: durability).changed(settings) }
             let shard = ShardID(madeAt: index, in: id)
             return form(ClusterNode(id: founder, address: address, shard: shard), index)
         case .raiseLevel(let level, let seen): return raise(to: level, seen: seen, index)

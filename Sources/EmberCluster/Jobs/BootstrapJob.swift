@@ -1,6 +1,6 @@
 /// The nodes that make a cluster, by address.
 public struct BootstrapManifest: Hashable, Sendable {
-    /// The nodes of the new cluster. Each becomes the primary of a shard, or a replica.
+    /// The nodes of the new cluster. Each becomes the primary of a shard, a replica or a spare.
     public let nodes: [JoinTarget]
 
     /// How many replicas each primary gets. ``placement(zones:hosts:)`` chooses them.
@@ -14,29 +14,44 @@ public struct BootstrapManifest: Hashable, Sendable {
     /// shard, and the remaining nodes become spares.
     public let keyspace: KeyspaceKind
 
+    /// The durability of the new cluster. Nil keeps that of the node which takes the request.
+    public let durability: ClusterSettings.Durability?
+
     /// The maximum number of nodes in a manifest. More are better added one by one. 1,000 is the
     /// practical size of a Redis Cluster by its specification.
     public static let nodeLimit = 1_000
 
-    /// Creates a manifest. The number of nodes must be a multiple of `replicasPerShard + 1`. In the
-    /// keyspace `databases`, it only has to be enough for one shard.
+    /// The number of replicas per shard for a cluster of this size, unless the operator gives one.
+    /// With two, a shard keeps every write on two disks while one of its members is away.
+    package static func defaultReplicaCount(nodeCount: Int) -> Int { max(0, min(2, nodeCount - 1)) }
+
+    /// Creates a manifest. The nodes must be enough for one shard. Those that fill no further shard
+    /// become spares.
     public init(
         nodes: [JoinTarget], replicasPerShard: Int = 0, writesSpec: Bool = false,
-        keyspace: KeyspaceKind = .slots
+        keyspace: KeyspaceKind = .slots, durability: ClusterSettings.Durability? = nil
     ) {
-        let areEnough =
-            keyspace == .databases
-            ? nodes.count > replicasPerShard : nodes.count.isMultiple(of: replicasPerShard + 1)
         precondition(
-            areEnough, "\(nodes.count) nodes with \(replicasPerShard) replicas for each shard")
+            nodes.count > replicasPerShard || nodes.isEmpty && keyspace == .slots,
+            "\(nodes.count) nodes with \(replicasPerShard) replicas for each shard")
         self.nodes = nodes
         self.replicasPerShard = replicasPerShard
         self.writesSpec = writesSpec
         self.keyspace = keyspace
+        self.durability = durability
     }
 
     /// How many of the nodes become primaries.
     public var shardCount: Int { keyspace == .databases ? 1 : nodes.count / (replicasPerShard + 1) }
+
+    /// How many of the nodes become neither primaries nor replicas.
+    package var spareCount: Int { nodes.count - shardCount * (replicasPerShard + 1) }
+
+    /// The entry that gives the new cluster its durability; nil if it has that already.
+    package func durabilityEntry(in state: ClusterState) -> ClusterCommand? {
+        guard let durability, durability != state.settings.durability else { return nil }
+        return .configure(SettingsChange(founding: durability))
+    }
 
     /// The slots for the shards, one set for each.
     public var slots: [SlotSet] {
@@ -110,6 +125,7 @@ extension BootstrapManifest {
     ///   - zones: One for each node; empty if it has none.
     ///   - hosts: One for each node. Nil: the hosts of their addresses.
     /// - Returns: For each of ``slots``, the positions in ``nodes`` of the members, primary first.
+    ///   The other nodes are spares.
     public func placement(zones: [String], hosts: [String]? = nil) -> [[Int]] {
         let hosts = hosts ?? nodes.map(\.host)
         precondition(zones.count == nodes.count, "\(zones.count) zones, \(nodes.count) nodes")
@@ -144,10 +160,30 @@ extension BootstrapManifest {
         return members
     }
 
+    /// The nodes that become primaries or replicas. Each spare is the last node of the most crowded
+    /// zone and host, because that node would add the least to a shard's failure domains.
+    private func members(among sites: [Site]) -> [Int] {
+        var members = Array(sites.indices)
+        for _ in 0..<spareCount {
+            var inZone: [Int: Int] = [:]
+            var onHost: [Int: Int] = [:]
+            for site in members.map({ sites[$0] }) {
+                inZone[site.zone, default: 0] += 1
+                onHost[site.host, default: 0] += 1
+            }
+            func crowding(_ node: Int) -> (zone: Int, host: Int, index: Int) {
+                (inZone[sites[node].zone, default: 0], onHost[sites[node].host, default: 0], node)
+            }
+            let spare = members.max { crowding($0) < crowding($1) }
+            members.removeAll { $0 == spare }
+        }
+        return members
+    }
+
     /// Distributes the nodes of each zone and host over different shards. Each shard's first
     /// member, its primary, is the one whose zone and host have the fewest primaries so far.
     private func stripes(of sites: [Site], nameCount: Int) -> [[Int]] {
-        let order = sites.indices.sorted {
+        let order = members(among: sites).sorted {
             (sites[$0].zone, sites[$0].host, $0) < (sites[$1].zone, sites[$1].host, $1)
         }
         var primariesInZone = [Int](repeating: 0, count: nameCount)
@@ -157,7 +193,7 @@ extension BootstrapManifest {
             (primariesInZone[sites[node].zone], primariesOnHost[sites[node].host], node)
         }
         return (0..<shardCount).map { first in
-            let members = stride(from: first, to: sites.count, by: shardCount).map { order[$0] }
+            let members = stride(from: first, to: order.count, by: shardCount).map { order[$0] }
                 .sorted { rank($0) < rank($1) }
             primariesInZone[sites[members[0]].zone] += 1
             primariesOnHost[sites[members[0]].host] += 1
@@ -183,8 +219,13 @@ extension BootstrapManifest {
 }
 
 extension BootstrapManifest: JobRequest {
-    package var level: FeatureLevel { .seventh }
-    package var requiredRole: AccessRole { .operator }
+    /// Release 0.8.0 knows no durability in a manifest, and spares only in `databases`.
+    package var level: FeatureLevel {
+        durability != nil || keyspace == .slots && spareCount > 0 ? .eighth : .seventh
+    }
+
+    /// Only an admin may give up durability, here as in the cluster's settings.
+    package var requiredRole: AccessRole { durability == .async ? .admin : .operator }
     package var outlivesCluster: Bool { true }
 
     package func refusal(in state: ClusterState) -> ClusterError? {

@@ -17,6 +17,9 @@ public struct ClusterSettings: Hashable, Sendable {
         case refuse = 0
         /// It accepts them alone, and they are lost with it.
         case degrade = 1
+        /// It refuses them if its shard should have two replicas or more, and otherwise accepts
+        /// them alone. It needs feature level 8.
+        case auto = 2
     }
 
     /// How many nodes vote in Raft, if the cluster has that many (see "One Raft group" in
@@ -45,10 +48,11 @@ public struct ClusterSettings: Hashable, Sendable {
     /// The number of databases that clients can select in ``KeyspaceKind/databases``. Default 16.
     /// An empty one costs nothing. Once the cluster is formed it can only rise.
     public var databaseCount = 16
-    /// When a write is acknowledged. Default: ``Durability/async``.
+    /// When a write is acknowledged. The initial value is ``Durability/async``, because old logs
+    /// replay from it. The first entry of a new cluster sets it, by default to ``Durability/sync``.
     public var durability = Durability.async
-    /// What a primary does when no replica is in sync. Default: ``WithoutReplicas/refuse``. It
-    /// matters only in ``Durability/sync``.
+    /// What a primary does when no replica is in sync. It matters only in ``Durability/sync``. The
+    /// first entry of a new cluster sets it to ``WithoutReplicas/auto``.
     public var withoutReplicas = WithoutReplicas.refuse
     /// Whether the leader replaces a lost primary automatically.
     public var failsOver = true
@@ -109,7 +113,7 @@ public struct ClusterSettings: Hashable, Sendable {
     /// The maximum length of a parameter's name, and of its value, in bytes of UTF-8.
     public static let parameterByteLimit = 256
 
-    /// The defaults of a new cluster.
+    /// The settings before the first entry of the log.
     public init() {}
 
     /// ``archiveInterval`` if it is longer than the default, which makes primaries delay their
@@ -122,13 +126,27 @@ public struct ClusterSettings: Hashable, Sendable {
     public var requiresReplicas: Bool { durability == .sync && withoutReplicas == .refuse }
 }
 
+extension SettingsChange {
+    /// The settings of a new cluster with this durability. They need feature level 8.
+    package init(founding durability: ClusterSettings.Durability) {
+        self.init(\.durability, durability)
+        set(\.withoutReplicas, to: .auto)
+    }
+}
+
 extension ClusterSetting {
     /// The table of all settings, in the order in which the API and the audit show them. A new row
     /// takes the next tag, and a level that no release has yet. Its default is the behaviour of
     /// older versions.
     package static let all = [
-        ClusterSetting(1, "durability", .choice(\.durability), role: .operator),
-        ClusterSetting(2, "sync_without_replicas", .choice(\.withoutReplicas), role: .operator),
+        // These two decide whether acknowledged writes can be lost, so they change only when a
+        // request names them.
+        ClusterSetting(
+            1, "durability", .choice(\.durability), role: .operator, isRestored: false,
+            isResettable: false),
+        ClusterSetting(
+            2, "sync_without_replicas", .choice(\.withoutReplicas), role: .operator,
+            isRestored: false, isResettable: false),
         ClusterSetting(3, "automatic_failover", .flag(\.failsOver), role: .operator),
         // The lower limit allows for replicas that report only ten times a second, and so seem to
         // lag by that much even when healthy.

@@ -67,8 +67,8 @@ extension ClusterService {
     }
 
     /// Replaces all settings: those that `given` omits return to their defaults, and omitted
-    /// parameters are removed. The lease duration, the keyspace, the number of databases and the
-    /// archive's settings are never reset.
+    /// parameters are removed. The two settings of durability, the lease duration, the keyspace,
+    /// the number of databases and the archive's settings are never reset.
     package func replaceSettings(
         with given: SettingsChange
     ) async throws(ClusterError) -> PlannedChange<Void> {
@@ -140,7 +140,10 @@ extension ClusterService {
         let command = ClusterCommand.configure(change)
         // A dry run must not show a change that the caller may not make.
         let settings = view.state.settings
-        if change.changed(settings) != settings { try authorize(change.requiredRole) }
+        let changed = change.changed(settings)
+        if changed != settings { try authorize(change.requiredRole) }
+        // An operator may make writes durable, but only an admin may give that up.
+        if settings.durability == .sync, changed.durability == .async { try authorize(.admin) }
         var plan = try ChangePlan(applying: command, as: .configure(view.state.id), in: view)
         var memory: [NodeID: NodeMemory] = [:]
         let names = NodeMemory.Limit.parameters

@@ -80,31 +80,30 @@ extension ClusterService {
     /// Builds the bootstrap manifest (the description of a new cluster) that groups these nodes
     /// into shards and splits the slots evenly.
     ///
-    /// - Parameter replicasPerShard: If nil, there are no replicas in the keyspace `slots`, and all
-    ///   nodes but one are replicas in the keyspace `databases`.
-    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` unless the nodes divide evenly
-    ///   into shards. In the keyspace `databases`, they only need to fill one shard.
+    /// - Parameter replicasPerShard: If nil, two, or as many as the nodes allow.
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` unless the nodes fill one
+    ///   shard.
     package static func manifest(
         of nodes: [JoinTarget], replicasPerShard: Int?, writesSpec: Bool,
-        keyspace: KeyspaceKind = .slots
+        keyspace: KeyspaceKind = .slots, durability: ClusterSettings.Durability? = nil
     ) throws(ClusterError) -> BootstrapManifest {
-        let replicas = replicasPerShard ?? (keyspace == .databases ? nodes.count - 1 : 0)
+        let replicas =
+            replicasPerShard ?? BootstrapManifest.defaultReplicaCount(nodeCount: nodes.count)
         guard (0...Shard.replicaLimit).contains(replicas) else {
             throw .invalidArgument(
                 pointer: "/replicas_per_shard", message: "must be 0 to \(Shard.replicaLimit)")
         }
-        let isSharded = keyspace == .slots
-        guard isSharded ? nodes.count.isMultiple(of: replicas + 1) : nodes.count > replicas else {
+        guard nodes.count > replicas else {
             let size = replicas + 1
-            let message =
-                isSharded
-                ? "each shard needs \(size) nodes, so the number of nodes must be a multiple of "
-                    + "\(size)"
-                : "each shard needs \(size) nodes, so the number of nodes must be at least \(size)"
-            throw .invalidArgument(pointer: "/addresses", message: message)
+            throw .invalidArgument(
+                pointer: "/addresses",
+                message: """
+                    each shard needs \(size) nodes, so the number of nodes must be at least \(size)
+                    """)
         }
         return BootstrapManifest(
-            nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec, keyspace: keyspace)
+            nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec, keyspace: keyspace,
+            durability: durability)
     }
 
     /// Whether the node that should join is unreachable: it is not a member yet, and does not
@@ -256,6 +255,7 @@ extension ClusterState {
         return jobs.first { other in
             guard case .bootstrap(let found) = other.kind else { return false }
             return Set(found.nodes) == Set(manifest.nodes) && found.keyspace == manifest.keyspace
+                && found.durability == manifest.durability
         }
     }
 }

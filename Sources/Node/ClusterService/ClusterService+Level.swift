@@ -27,30 +27,58 @@ extension ClusterService {
     /// Raises the cluster's feature level to `number`. Afterwards no member can be downgraded to a
     /// binary that does not support that level.
     ///
+    /// - Parameter durability: The operator's choice for an `async` cluster that reaches level 8:
+    ///   `sync` gives it the settings of a new cluster, and `async` keeps its settings.
     /// - Throws: ``ClusterError/blocked(_:)`` with a blocker for each member that holds it back.
     ///   ``ClusterError/invalidArgument(pointer:message:)`` for a level that this node does not
-    ///   know or that the cluster has left behind.
-    package func raiseLevel(to number: Int) async throws(ClusterError) -> PlannedChange<LevelStatus>
-    {
+    ///   know or that the cluster has left behind, and for a missing choice.
+    package func raiseLevel(
+        to number: Int, durability: ClusterSettings.Durability?
+    ) async throws(ClusterError) -> PlannedChange<LevelStatus> {
         let state = try await stableState()
         var plan = ChangePlan(revision: state.revision)
+        let choice = try Self.entry(choosing: durability, atLevel: number, in: state)
         guard state.featureLevel.number != number else {
-            return PlannedChange(plan: { _ in plan }, commit: levelStatus)
+            // The level and the choice are two entries. A repeated request adds the second one.
+            guard let choice else { return PlannedChange(plan: { _ in plan }, commit: levelStatus) }
+            return entry(choice).then { _ throws(ClusterError) in try await levelStatus() }
         }
         let survey = try await surveyLevels()
         let level = try Self.level(number, after: state.featureLevel, in: survey)
         plan.steps = [.raiseLevel(state.id)]
+        if let choice { plan.steps.append(.change(ChangeSummary(choice, in: state.id))) }
         let blockers = survey.membersBelow(level).map { member in
             Blocker(
                 code: .olderRelease, subject: "node:\(member.node)",
                 message: Self.reason(of: member, level, state))
         }
         if !blockers.isEmpty { plan.blockers = [.blocked(blockers)] }
+        let needsChoice = state.featureLevel == .seventh && state.settings.durability == .async
+        if blockers.isEmpty, needsChoice, durability == nil { throw .missingDurability }
         return PlannedChange(plan: { _ in plan }) { () throws(ClusterError) in
             if let refusal = plan.blockers.first { throw refusal }
             try await commit(survey.command(raisingTo: level))
+            if let choice { try await commit(choice) }
             return try await levelStatus()
         }
+    }
+
+    /// The entry that makes the cluster `sync`; nil if the choice leaves its settings as they are.
+    private static func entry(
+        choosing durability: ClusterSettings.Durability?, atLevel number: Int,
+        in state: ClusterState
+    ) throws(ClusterError) -> ClusterCommand? {
+        guard let durability, durability != state.settings.durability else { return nil }
+        guard durability == .sync else {
+            throw .invalidArgument(
+                pointer: "/durability",
+                message: """
+                    the cluster has sync durability, and raising the feature level never lowers \
+                    it; use PATCH /v1/cluster/config for that
+                    """)
+        }
+        guard number != FeatureLevel.seventh.number else { throw .needs(.eighth) }
+        return .configure(SettingsChange(founding: .sync))
     }
 
     private static func level(
@@ -96,4 +124,14 @@ extension ClusterService {
             \(level.release) or later
             """
     }
+}
+
+extension ClusterError {
+    fileprivate static let missingDurability = ClusterError.invalidArgument(
+        pointer: "/durability",
+        message: """
+            the cluster has async durability, which can lose acknowledged writes, and new clusters \
+            have sync; choose 'sync' to make writes wait for disks and replicas, or 'async' to \
+            keep the cluster as it is
+            """)
 }

@@ -218,6 +218,9 @@ extension ClusterService {
             // Some slots already have an owner, so the bootstrap would fail when it assigns them.
             plan.blockers.append(.slotBusy(run.range.start, owner: run.shard))
         } else {
+            if let entry = manifest.durabilityEntry(in: view.state) {
+                plan.steps.append(.change(ChangeSummary(entry, in: view.state.id)))
+            }
             try plan.arrange(manifest, in: zones, view.state)
             plan.addSpec(of: manifest, in: view.state)
         }

@@ -8,7 +8,7 @@ enum JobStep: Equatable, Sendable {
     case setPhase(Job.Phase)
     case meet(JoinTarget, position: Int)
     case replicate(NodeID, ShardID)
-    /// Commit the command that sets the cluster's initial spec.
+    /// Commit the command that sets the cluster's initial spec or durability.
     case specify(ClusterCommand)
     case assign([SlotAssignment])
     /// Choose the keyspace `databases`, and give all slots to the shard of this primary.
@@ -163,6 +163,7 @@ struct JobController: Sendable {
         if let error = state.refusal(ofPrimaries: groups.map { $0[0] }) {
             return [.end(.failed(error))]
         }
+        if let entry = manifest.durabilityEntry(in: state) { return [.specify(entry)] }
         let shards = groups.map { $0[0].shard }
         if manifest.replicasPerShard > 0, let steps = replicaSteps(for: groups, in: state) {
             return steps

@@ -55,6 +55,7 @@ extension ClusterEngine {
         status.founderCount = settings.forming.founders.count
         status.replicasPerShard = settings.forming.replicasPerShard
         status.keyspace = settings.forming.keyspace
+        status.durability = settings.durability
         status.isFounder = !founders.ownPositions(local.id, at: now).isEmpty
         status.isClosedByFile = local.posture == .closedByFile
         status.hasLeader = state.nodes[local.id] != nil && !isLost(at: now)
@@ -111,6 +112,7 @@ extension ClusterEngine {
         guard settings.forming.isOn else { return }
         let stage = formationStage
         if stage.isBlank, founders.isDue(every: FounderPoll.interval, at: now) {
+            adoptDurability(at: now)
             let contact = takeFoundingStep(at: now)
             pollFounders(joining: contact, at: now) { _ in true }
         } else if stage.isMember, founders.isDue(every: FounderPoll.memberInterval, at: now) {
@@ -119,6 +121,15 @@ extension ClusterEngine {
         if let text = formingBlocker, founders.takeLogLine(text, at: now) {
             outbox.log(.notFormed(text))
         }
+    }
+
+    /// Makes the log of a blank node follow its option. The log has the value of the node's first
+    /// start, and the operator may have changed the option since, because the founders disagreed.
+    private mutating func adoptDurability(at now: Instant) {
+        guard state.settings.durability != settings.durability, state.featureLevel >= .eighth,
+            !calls.hasEngineChange
+        else { return }
+        proposeInternally(.configure(SettingsChange(founding: settings.durability)), at: now)
     }
 
     /// - Parameter contact: The member that is asked for enrollment.

@@ -4,11 +4,12 @@ package import EmberCluster
 /// ClusterEngine/DESIGN.md).
 package struct FormingSettings: Sendable {
     /// The nodes that found the cluster: at most ``FormationStep/founderLimit`` different ones.
-    /// They must divide into complete shards; with `databases` they must fill at least one shard.
+    /// They must fill at least one shard, and those that are left over become spares.
     /// Default empty: the node does nothing by itself.
     package var founders: [JoinTarget] = []
 
-    /// The number of replicas that each shard gets. Default 0.
+    /// The number of replicas that each shard gets. The node derives its default from the
+    /// number of founders.
     package var replicasPerShard = 0
 
     /// The keyspace of the new cluster. Default: `slots`. With `databases` the founders make one

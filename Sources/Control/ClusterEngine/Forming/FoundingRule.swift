@@ -174,6 +174,12 @@ extension FormationStatus {
                 \(replicasPerShard) here)
                 """
         }
+        if other.durability != durability {
+            return """
+                has a different --durability (\(other.durability) there, \(durability) here); \
+                without that option, it is async with --persistence none, and otherwise sync
+                """
+        }
         guard other.isClosedByFile != isClosedByFile else { return nil }
         return """
             has \(other.isClosedByFile ? "a" : "no") --bootstrap-token-file; set the option on all \

@@ -119,7 +119,7 @@ extension Impact {
         let old = before.state.settings
         let new = state.settings
         if old.durability == .sync, new.durability == .async {
-            add(nil, "a failover could lose acknowledged writes")
+            add(.losesKeys, "a failover or a power failure could lose acknowledged writes")
         } else if old.requiresReplicas, !new.requiresReplicas {
             add(
                 nil,

@@ -77,6 +77,8 @@ extension Job.Phase: WireCodable {
 extension Job.Kind: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
+        case .bootstrap(let manifest) where manifest.level != .seventh:
+            writer.record(kind: 70) { $0.value(manifest) }
         case .bootstrap(let manifest) where manifest.keyspace == .databases:
             writer.uint8(66)
             writer.list(manifest.nodes)
@@ -143,7 +145,30 @@ extension Job.Kind: WireCodable {
         case 63: self = .bootstrap(try reader.manifest(writesSpec: false))
         case 64: self = .bootstrap(try reader.manifest(writesSpec: true))
         case 66: self = .bootstrap(try reader.manifestOfDatabases())
+        case 70: self = .bootstrap(try reader.record("manifest"))
         case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+/// The layout of a manifest that needs feature level 8. Other manifests keep their earlier layouts.
+extension BootstrapManifest: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.list(nodes)
+        writer.varint(UInt64(replicasPerShard))
+        writer.bool(writesSpec)
+        writer.uint8(keyspace.rawValue)
+        writer.tagged(1, durability)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let shape = try reader.manifestOfDatabases()
+        self.init(
+            nodes: shape.nodes, replicasPerShard: shape.replicasPerShard,
+            writesSpec: shape.writesSpec, keyspace: try reader.choice("keyspace"),
+            durability: try reader.tagged(1, "durability"))
+        guard level != .seventh else {
+            throw reader.error("manifest", .malformed("it must have the layout of level 7"))
         }
     }
 }

@@ -218,10 +218,9 @@ public struct BootstrapRequestDocument: Codable, Hashable, Sendable {
     /// The addresses of the nodes, without duplicates. The slots are divided evenly among the
     /// resulting shards.
     public var addresses: [String]
-    /// The number of replicas for each primary. Defaults to 0. The number of nodes must be
-    /// divisible by `replicas_per_shard + 1`. In the keyspace `databases`, which has one shard, all
-    /// other nodes become replicas by default; if you give a number, the remaining nodes become
-    /// spares.
+    /// The number of replicas for each primary. Defaults to 2, or to as many as the nodes allow.
+    /// The nodes must be enough for one shard, and those that are left over become spares. The
+    /// keyspace `databases` has only one shard.
     public var replicas_per_shard: Int?
     /// Whether to create an initial spec. Defaults to true. Without a spec, shards and replicas are
     /// added or removed only at your request.
@@ -230,18 +229,24 @@ public struct BootstrapRequestDocument: Codable, Hashable, Sendable {
     /// shard with numbered databases for all other clients, and requires nodes that have never
     /// owned slots. You cannot change the keyspace later.
     public var keyspace: String?
+    /// `sync` loses no acknowledged write. `async` is faster and suits a cache, but a failure can
+    /// undo recent writes; it requires the role `admin`. Defaults to the `--durability` of the node
+    /// that receives the request, which is normally `sync`.
+    public var durability: String?
 
     /// Creates the document. The server validates the values.
     public init(
         addresses: [String],
         replicas_per_shard: Int? = nil,
         write_spec: Bool? = nil,
-        keyspace: String? = nil
+        keyspace: String? = nil,
+        durability: String? = nil
     ) {
         self.addresses = addresses
         self.replicas_per_shard = replicas_per_shard
         self.write_spec = write_spec
         self.keyspace = keyspace
+        self.durability = durability
     }
 }
 
@@ -709,10 +714,16 @@ public struct FeatureLevelRequestDocument: Codable, Hashable, Sendable {
     /// The new level, which must not be lower than the current level. Afterwards, you cannot roll
     /// back to a binary that does not support it.
     public var level: Int
+    /// Required if the cluster has `async` durability and reaches level 8. `sync` gives it the
+    /// settings of a new cluster: `durability` becomes `sync`, and `sync_without_replicas` becomes
+    /// `auto`. `async` keeps its settings. This request never changes the settings of a `sync`
+    /// cluster.
+    public var durability: String?
 
     /// Creates the document. The server validates the values.
-    public init(level: Int) {
+    public init(level: Int, durability: String? = nil) {
         self.level = level
+        self.durability = durability
     }
 }
 

@@ -35,8 +35,21 @@ extension ControlHandlers {
 
     func setFeatureLevel(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        let level = try request.json(FeatureLevelRequestDocument.self).level
-        return try await service.raiseLevel(to: level).replying { try reply(to: $0) }
+        let body = try request.json(FeatureLevelRequestDocument.self)
+        let durability = try ClusterSettings.Durability.named(body.durability)
+        return try await service.raiseLevel(to: body.level, durability: durability)
+            .replying { try reply(to: $0) }
+    }
+}
+
+extension ClusterSettings.Durability {
+    /// The value of the member `durability` of a request; nil if the request has none.
+    fileprivate static func named(_ name: String?) throws(Problem) -> Self? {
+        guard let name else { return nil }
+        guard let value = allCases.first(where: { "\($0)" == name }) else {
+            throw Problem(fault: "must be 'sync' or 'async'", at: "/durability")
+        }
+        return value
     }
 }
 
@@ -56,10 +69,11 @@ extension BootstrapRequestDocument {
         let targets = try addresses.targets(service)
         guard let kind = KeyspaceKind.allCases.first(where: { "\($0)" == keyspace ?? "slots" })
         else { throw Problem(fault: "must be 'slots' or 'databases'", at: "/keyspace") }
+        let mode = try ClusterSettings.Durability.named(durability)
         return try validated(
             ClusterService.manifest(
                 of: targets, replicasPerShard: replicas_per_shard, writesSpec: write_spec ?? true,
-                keyspace: kind))
+                keyspace: kind, durability: mode))
     }
 }
 
@@ -122,9 +136,9 @@ extension BootstrapManifest: DocumentedJob {
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         document.request?.bootstrap = BootstrapRequestDocument(
             addresses: nodes.map(\.joinAddress),
-            replicas_per_shard: replicasPerShard > 0 || keyspace == .databases
-                ? replicasPerShard : nil,
-            write_spec: writesSpec ? nil : false, keyspace: keyspace == .slots ? nil : "\(keyspace)"
-        )
+            replicas_per_shard: replicasPerShard,
+            write_spec: writesSpec ? nil : false,
+            keyspace: keyspace == .slots ? nil : "\(keyspace)",
+            durability: durability.map { "\($0)" })
     }
 }

@@ -121,6 +121,7 @@ struct SettingsReader {
         completePorts()
         checkSentinel()
         completeHosts()
+        completeDurability()
         completeFounders()
         readSecret()
         checkBootstrapToken()
@@ -173,6 +174,13 @@ struct SettingsReader {
         }
     }
 
+    /// A node without a disk cannot keep the promise of `sync`, so by default it founds a cache.
+    private mutating func completeDurability() {
+        guard sources.values["durability"] == nil, sources.values["persistence"]?.text == "none"
+        else { return }
+        settings.engine.durability = .async
+    }
+
     private mutating func completeFounders() {
         if settings.engine.forming.replicasPerShard > 0 {
             require("founders", for: "replicas-per-shard")
@@ -180,8 +188,9 @@ struct SettingsReader {
         let hasDatabases = settings.engine.forming.keyspace == .databases
         if hasDatabases { require("founders", for: "keyspace") }
         guard !settings.founders.isEmpty else { return }
-        if hasDatabases, sources.values["replicas-per-shard"] == nil {
-            settings.engine.forming.replicasPerShard = settings.founders.count - 1
+        if sources.values["replicas-per-shard"] == nil {
+            settings.engine.forming.replicasPerShard = BootstrapManifest.defaultReplicaCount(
+                nodeCount: settings.founders.count)
         }
         let own = (
             resp: settings.announcePort ?? settings.port,
@@ -208,26 +217,18 @@ struct SettingsReader {
                 later
                 """)
         }
-        if hasDatabases {
-            if count < size {
-                found.append(
-                    """
-                    \(count) nodes are too few for a shard of \(size) nodes; add nodes to \
-                    --founders, or lower --replicas-per-shard
-                    """)
-            }
-            if count < 3 {
-                warnings.append(
-                    """
-                    a cluster of fewer than three founders cannot tolerate a node failure; list at \
-                    least three nodes in --founders
-                    """)
-            }
-        } else if !count.isMultiple(of: size) {
+        if count < size {
             found.append(
                 """
-                \(count) nodes cannot be divided into shards of \(size) nodes each; list a \
-                multiple of \(size) nodes in --founders, or change --replicas-per-shard
+                \(count) nodes are too few for a shard of \(size) nodes; add nodes to --founders, \
+                or lower --replicas-per-shard
+                """)
+        }
+        if hasDatabases, count < 3 {
+            warnings.append(
+                """
+                a cluster of fewer than three founders cannot tolerate a node failure; list at \
+                least three nodes in --founders
                 """)
         }
         let origin = origin("founders")

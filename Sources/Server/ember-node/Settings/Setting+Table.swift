@@ -154,11 +154,21 @@ extension Setting {
             Setting(
                 "replicas-per-shard", \.engine.forming.replicasPerShard,
                 .number(0...FormationStep.founderLimit - 1),
+                default: "2, or as many as the founders allow",
                 help: """
-                    number of replicas per shard when --founders forms the cluster. With \
-                    --write-spec no, nodes that join later become replicas until each shard has \
-                    this many. With --keyspace databases, all founders except the primary become \
-                    replicas by default
+                    number of replicas per shard when --founders forms the cluster; founders that \
+                    are left over become spares. With --write-spec no, nodes that join later \
+                    become replicas until each shard has this many
+                    """),
+            Setting(
+                "durability", \.engine.durability,
+                .choice(
+                    [("sync", .sync), ("async", .async)], refusal: "is not 'sync' or 'async'"),
+                default: "sync, or async with --persistence none",
+                help: """
+                    'sync' acknowledges a write when it is on the disks of its shard; 'async' is \
+                    faster and suits a cache, but a failure can undo recent writes. Applies only \
+                    when this node creates a cluster; must be the same on all founders
                     """),
             Setting(
                 "keyspace", \.engine.forming.keyspace,

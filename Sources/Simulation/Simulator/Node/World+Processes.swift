@@ -27,6 +27,7 @@ extension World {
             let plan = plan.drawn(forProcessOf: node)
             var settings = plan.settings
             settings.featureLevels = FeatureLevel.simulated.filter { $0 <= node.highestLevel }
+            settings.durability = storage.hasPromises ? .sync : .async
             settings.zone = zone(of: node)
             settings.forming.founders = founders(of: node)
             if let hosts = plan.autopilot?.hosts { settings.hostLabel = hosts[node.index] }

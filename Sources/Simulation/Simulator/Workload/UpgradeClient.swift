@@ -26,7 +26,10 @@ extension World {
                     let service = api(of: node)?.service,
                     service.view.state.featureLevel < FeatureLevel.upcoming
                 else { continue }
-                _ = try? await service.raiseLevel(to: FeatureLevel.upcoming.number).commit()
+                // The checkers expect the durability that the run began with.
+                let kept = service.view.state.settings.durability
+                let level = FeatureLevel.upcoming.number
+                _ = try? await service.raiseLevel(to: level, durability: kept).commit()
             }
         }
     }

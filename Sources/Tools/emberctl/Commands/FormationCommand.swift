@@ -10,12 +10,12 @@ struct FormationCommand: ParsableCommand {
             abstract:
                 "Creates a cluster from new nodes, and distributes the slots over its shards.",
             discussion: """
-                The members of a shard get different zones or hosts, as far as possible. The \
-                cluster gets a spec with this number of replicas; see 'emberctl spec'. If no \
-                endpoints are configured, the request goes to the first node, at its Redis port + \
-                1000.
+                The members of a shard get different zones or hosts, as far as possible. Nodes \
+                that are left over become spares. The cluster gets a spec with this number of \
+                replicas; see 'emberctl spec'. If no endpoints are configured, the request goes to \
+                the first node, at its Redis port + 1000.
 
-                  emberctl cluster create 10.0.0.{1..6}:6379 --replicas-per-shard 1
+                  emberctl cluster create 10.0.0.{1..6}:6379
                 """)
 
         @Argument(help: ArgumentHelp("The Redis address of each node.", valueName: "address"))
@@ -23,12 +23,15 @@ struct FormationCommand: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "Replicas per primary; by default 0, or all other nodes with --keyspace databases.",
+                "Replicas per primary; by default 2, or as many as the nodes allow.",
                 valueName: "count"))
         var replicasPerShard: Int?
 
         @Option(help: KeyspaceArgument.help)
         var keyspace = KeyspaceArgument.slots
+
+        @Option(help: DurabilityArgument.help)
+        var durability: DurabilityArgument?
 
         @Flag(
             help:
@@ -44,7 +47,8 @@ struct FormationCommand: ParsableCommand {
             let manifest = BootstrapRequestDocument(
                 addresses: addresses.map(\.joinAddress),
                 replicas_per_shard: replicasPerShard,
-                write_spec: noSpec ? false : nil, keyspace: keyspace.member)
+                write_spec: noSpec ? false : nil, keyspace: keyspace.member,
+                durability: durability?.rawValue)
             var creation = Change(try APIRequest("POST", "/v1/cluster/bootstrap", json: manifest))
             creation.whenEmpty = "These nodes already form a cluster."
             creation.describe = { plan, topology in
@@ -55,10 +59,20 @@ struct FormationCommand: ParsableCommand {
                         hint: "grow it with 'emberctl node add'; for a new cluster, add "
                             + "--endpoints \(addresses[0].api)")
                 }
-                guard keyspace == .slots else { return Self.roles(of: plan, in: topology).lines }
-                return Self.shards(of: plan, in: topology).lines
+                let mode: [StyledText] = durability.map { ["Durability: \($0.rawValue)"] } ?? []
+                guard keyspace == .slots else {
+                    return Self.roles(of: plan, in: topology).lines + mode
+                }
+                return Self.shards(of: plan, in: topology).lines + spares(of: plan) + mode
             }
             try creation.start(with: client, change, follow, output: options.output)
+        }
+
+        /// The line that counts the nodes which are left over, if there are any.
+        private func spares(of plan: DryRunDocument) -> [StyledText] {
+            let placed = plan.steps.count { ["assign_slots", "replicate"].contains($0.action) }
+            guard placed > 0, placed < addresses.count else { return [] }
+            return ["Spares: \(Format.count(addresses.count - placed, "node"))"]
         }
 
         /// The members of the only shard, and then the spares that are added.
@@ -133,4 +147,16 @@ enum KeyspaceArgument: String, CaseIterable, ExpressibleByArgument {
 
     /// For the body of a bootstrap; nil for the default.
     var member: String? { self == .slots ? nil : rawValue }
+}
+
+/// The value of `--durability`.
+enum DurabilityArgument: String, CaseIterable, ExpressibleByArgument {
+    case sync, async
+
+    static var help: ArgumentHelp {
+        """
+        'sync' loses no acknowledged write. 'async' is faster and suits a cache, but a failure can \
+        undo recent writes. By default the nodes' --durability, which is normally 'sync'.
+        """
+    }
 }

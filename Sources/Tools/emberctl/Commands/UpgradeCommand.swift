@@ -32,6 +32,14 @@ struct UpgradeCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "(beta) Raises the feature level. Nodes cannot be rolled back afterwards.")
 
+        @Option(
+            help: """
+                Required if the cluster has async durability and reaches level 8. 'sync' gives it \
+                the default of new clusters, which loses no acknowledged write but makes writes \
+                wait for disks and replicas. 'async' keeps it as it is.
+                """)
+        var durability: DurabilityArgument?
+
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
 
@@ -40,18 +48,40 @@ struct UpgradeCommand: ParsableCommand {
             let status: FeatureLevelDocument = try client.get(UpgradeCommand.path)
             let level = status.next_level ?? status.level
             let release = status.next_release ?? status.release
-            let body = FeatureLevelRequestDocument(level: level)
+            try requireChoice(at: status, by: client)
+            let body = FeatureLevelRequestDocument(level: level, durability: durability?.rawValue)
             var raise = Change(try APIRequest("PUT", UpgradeCommand.path, json: body))
-            raise.describe = { _, _ in
-                [
+            raise.describe = { plan, topology in
+                let raising: [StyledText] = [
                     "raise the feature level from \(status.level) to \(level)",
                     "nodes can no longer be rolled back to a release before \(release)",
                 ]
+                let others = plan.steps.filter { $0.action != "set_feature_level" }
+                return (level == status.level ? [] : raising)
+                    + others.map { $0.line(in: topology) }
             }
             raise.whenEmpty = "Nothing to do: the feature level is \(level) already."
             let reply = try raise.apply(with: client, change, output: options.output)
             guard let raised = try reply?.decode(FeatureLevelDocument.self) else { return }
             try options.output.print(raised) { ["The feature level is \(raised.level) now."] }
+        }
+
+        /// The node asks for the choice too, but its error cannot name the option.
+        private func requireChoice(at status: FeatureLevelDocument, by client: APIClient) throws {
+            guard durability == nil, status.level == 7, status.next_level != nil,
+                status.held_back_by.isEmpty
+            else { return }
+            let cluster: ClusterDocument = try client.get("/v1/cluster")
+            guard cluster.durability == "async" else { return }
+            throw CommandError(
+                """
+                the cluster has async durability, which can lose acknowledged writes, and new \
+                clusters have sync
+                """,
+                hint: """
+                    add '--durability sync' to make writes wait for disks and replicas, or \
+                    '--durability async' to keep the cluster as it is
+                    """, status: .usage)
         }
     }
 }

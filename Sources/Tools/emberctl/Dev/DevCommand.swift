@@ -39,6 +39,9 @@ struct DevCommand: ParsableCommand {
         @Option(help: KeyspaceArgument.help)
         var keyspace: KeyspaceArgument?
 
+        @Option(help: DurabilityArgument.help)
+        var durability: DurabilityArgument?
+
         @Option(
             help: ArgumentHelp(
                 """
@@ -69,7 +72,7 @@ struct DevCommand: ParsableCommand {
             if archive { try addArchive(to: cluster) }
             try cluster.save()
             try cluster.makeCredentials()
-            try DevLauncher.bringUp(cluster)
+            try DevLauncher.bringUp(cluster, durability: durability)
             if !noContext { try select(cluster) }
             let status = DevStatus(of: cluster)
             try dev.output.print(status) { status.lines + suggestions(for: cluster) }

@@ -8,13 +8,15 @@ struct DevLauncher {
     private static let stepTimeout = Duration.seconds(120)
 
     private let cluster: DevCluster
+    /// The durability that the user has asked for; nil for the nodes' default.
+    private let durability: DurabilityArgument?
     /// The nodes that this run has started.
     private var children: [DevNode: pid_t] = [:]
     private var clients: [DevNode: APIClient] = [:]
 
     /// Returns when the cluster has settled, and all nodes find it healthy.
-    static func bringUp(_ cluster: DevCluster) throws {
-        var launcher = DevLauncher(cluster: cluster)
+    static func bringUp(_ cluster: DevCluster, durability: DurabilityArgument?) throws {
+        var launcher = DevLauncher(cluster: cluster, durability: durability)
         try launcher.startMissingNodes()
         for node in cluster.nodes { launcher.clients[node] = try cluster.client(of: node) }
         try launcher.form()
@@ -37,9 +39,11 @@ struct DevLauncher {
             }
             try Interrupt.sleep(.milliseconds(20))
         }
+        let options =
+            cluster.nodeOptions + (durability.map { ["--durability", $0.rawValue] } ?? [])
         for node in missing {
             let sentinel = node.sentinelPort.map { ["--sentinel-port", "\($0)"] } ?? []
-            children[node] = try node.start(program, options: cluster.nodeOptions + sentinel)
+            children[node] = try node.start(program, options: options + sentinel)
             Terminal.note("Started node \(node.number) on \(node.address).")
         }
     }
@@ -55,6 +59,13 @@ struct DevLauncher {
                 return nil
             }
             if summaries[node]?.node_count ?? 0 > summaries[entry]?.node_count ?? 0 { entry = node }
+        }
+        if let wanted = durability?.rawValue, let found = summaries[entry]?.durability,
+            found != wanted
+        {
+            throw CommandError(
+                "\(cluster.directory) contains a cluster with \(found) durability",
+                hint: "omit --durability, and run 'emberctl config set durability=\(wanted)'")
         }
         if summaries[entry]?.slots_unassigned != 0 { try bootstrap(at: entry) }
         try wait("not all nodes have joined") { try completeMembership(by: client(entry)) }
