@@ -70,6 +70,7 @@ extension ClusterEngine {
             outbox.send(.streamPong(sequence), to: peer.address, through: relay)
         case .streamPong(let sequence):
             gossip.streamPingAnswered(by: peer.node, sequence: sequence, at: now)
+            reviewPingAnswered(sequence, by: peer.node, through: relay, at: now)
         case .removed(let revision): removalHeard(at: revision)
         case .relay(let inner, let address): self.relay(inner, from: peer, to: address, at: now)
         case .relayed(let inner, let origin): relayed(inner, from: origin, by: peer, at: now)

@@ -253,6 +253,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case failedNodeLeadsAgain = "failed-node-leads-again"
     case impairedReplicaKept = "impaired-replica-kept"
     case slowReplicaAwaited = "slow-replica-awaited"
+    case lastReplicaEvicted = "last-replica-evicted"
+    case lostReplicaAwaited = "lost-replica-awaited"
     case impairedPrimaryKept = "impaired-primary-kept"
     case widespreadFaultChased = "widespread-fault-chased"
     case massFailureRepaired = "mass-failure-repaired"

@@ -315,6 +315,11 @@ struct CallBook: Sendable {
         guard case .forwarded = call.stage else { return nil }
         // Do not retry: the leader has already waited for a member with free space to take over.
         if error == .leaderDiskFull, !call.hasLostAttempt { return end(id, .failure(error)) }
+        // A primary asks again by itself, with the in-sync set that it wants by then. A repeat of
+        // this call could drop a replica that has caught up meanwhile.
+        if case .notReady = error, case .setInSync? = call.request.command?.action {
+            return end(id, .failure(call.hasLostAttempt ? .outcomeUnknown : error))
+        }
         if error == .outcomeUnknown { calls[id]?.hasLostAttempt = true }
         postpone(id, at: now)
         return nil

@@ -167,6 +167,11 @@ extension ClusterEngine {
                 """)
             return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
         }
+        if mustKeepReplicas(against: command, at: now) {
+            let refusal = ClusterError.notReady(
+                "the last replica stays in sync until it is known that the primary is not at fault")
+            return deliver(calls.end(id, .failure(refusal)))
+        }
         if case .setInSync(let shard, let since, _) = command.action,
             controllers.failovers.isDeciding(shard, since: since)
         {

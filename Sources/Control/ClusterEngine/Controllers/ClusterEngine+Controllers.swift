@@ -9,11 +9,13 @@ extension ClusterEngine {
         guard raft.isLeader, state.seal == nil, !state.nodes.isEmpty, splitBrain.secondLeader == nil
         else {
             controllers.failovers.stop()
+            controllers.evictions = OrderedTable()
             return controllers.jobs.stop()
         }
         // Wait until all committed entries are applied: a job that an older state shows as running
         // may have ended since.
         guard raft.leadsWithFullKnowledge else { return }
+        continueReviews(at: now)
         decideFailovers(at: now)
         keepVoters(at: now)
         let hasDiagnosed = diagnoseMembers(at: now)

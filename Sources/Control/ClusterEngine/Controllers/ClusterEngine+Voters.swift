@@ -40,7 +40,7 @@ extension ClusterEngine {
     private func candidate(_ node: ClusterNode, at now: Instant) -> VoterPlan.Candidate {
         let id = RaftID(node.raftID)
         var candidate = VoterPlan.Candidate(
-            id: id, zone: node.zone, shard: node.shard,
+            id: id, zone: node.zone, host: node.host, shard: node.shard,
             isReplica: state.role(of: node.id) == .replica, preference: node.voting,
             isLeaving: controllers.voters.isLeaving(node.id))
         if node.id == local.id {

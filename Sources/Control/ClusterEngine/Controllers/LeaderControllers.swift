@@ -15,6 +15,8 @@ struct LeaderControllers: Sendable {
     var arrivals = ArrivalReminders()
     var lease = LeaseController()
     var failovers: FailoverController
+    /// The requests of primaries to go on without their last replicas.
+    var evictions = OrderedTable<EvictionReview>()
     var barrier = FailoverBarrier()
     /// The index of the last entry that changes the in-sync set of each shard, until it is applied.
     var pendingInSyncSets: [ShardID: Revision] = [:]

@@ -1,8 +1,8 @@
 // Chooses the Raft voters (see "One Raft group" in ClusterEngine/DESIGN.md). Their number is odd
-// and grows with the cluster, and they are spread over zones, shards and roles. Up to two learners
-// stand by, and no other node is in the configuration. The plan is a pure function that gives one
-// configuration change at a time. It follows hashicorp/raft-autopilot, but uses joint consensus, so
-// that a voter is replaced in one step.
+// and grows with the cluster, and they are spread over zones, hosts, shards and roles. Up to two
+// learners stand by, and no other node is in the configuration. The plan is a pure function that
+// gives one configuration change at a time. It follows hashicorp/raft-autopilot, but uses joint
+// consensus, so that a voter is replaced in one step.
 
 import EmberCluster
 package import RaftConsensus
@@ -21,6 +21,7 @@ package struct VoterPlan: Equatable, Sendable {
     struct Candidate: Identifiable, Equatable, Sendable {
         let id: RaftID
         var zone = ""
+        var host = ""
         var shard: ShardID?
         var isReplica = false
         var preference = VotingPreference.auto
@@ -129,6 +130,8 @@ private struct VoterRank: Comparable {
     let isPreferred: Bool
     /// The loss of one zone should leave a quorum.
     let sameZoneCount: Int
+    /// So should the loss of one host.
+    let sameHostCount: Int
     /// An impaired voter slows down commits.
     let isImpaired: Bool
     /// The loss of one shard's nodes should cost few votes.
@@ -148,6 +151,9 @@ private struct VoterRank: Comparable {
         if left.isPreferred != right.isPreferred { return left.isPreferred }
         if left.sameZoneCount != right.sameZoneCount {
             return left.sameZoneCount < right.sameZoneCount
+        }
+        if left.sameHostCount != right.sameHostCount {
+            return left.sameHostCount < right.sameHostCount
         }
         if left.isImpaired != right.isImpaired { return right.isImpaired }
         if left.sameShardCount != right.sameShardCount {
@@ -174,6 +180,12 @@ private struct VoterChoice {
     /// The candidates that may be voters, provided that they are healthy.
     let eligible: [Candidate]
     let target: Int
+    /// How long a learner must have been alive before it replaces a voter.
+    private let stabilizationTime: Duration
+
+    /// The longest wait while the loss of one zone or host would stop the cluster. That risk is
+    /// greater than the risk of a voter that comes and goes.
+    private static let urgentStabilizationTime = Duration.seconds(1)
 
     init(
         current: RaftConfiguration, candidates: [Candidate], leader: RaftID,
@@ -188,6 +200,13 @@ private struct VoterChoice {
         // Somebody must vote, whatever the operator prefers.
         eligible = willing.isEmpty ? (staying.isEmpty ? candidates : staying) : willing
         target = VoterPlan.voterCount(wanted, nodes: staying.count, limit: eligible.count)
+        let concentration = VoterConcentration(
+            voters: candidates.filter { current.isVoter($0.id) },
+            pool: willing.filter { $0.aliveFor != nil && $0.maintenance == nil })
+        stabilizationTime =
+            concentration == nil
+            ? settings.stabilizationTime
+            : min(settings.stabilizationTime, Self.urgentStabilizationTime)
     }
 
     // MARK: Judgements
@@ -210,7 +229,7 @@ private struct VoterChoice {
         // that stay up. A node whose maintenance still waits is promoted only if the group lacks
         // voters.
         guard candidate.maintenance != .granted else { return false }
-        return isShort || aliveFor >= settings.stabilizationTime && candidate.maintenance == nil
+        return isShort || aliveFor >= stabilizationTime && candidate.maintenance == nil
     }
 
     /// The best voter to take over leadership: alive for the longest time, and caught up.
@@ -259,6 +278,7 @@ private struct VoterChoice {
             stopsWhileShrinking: isShrinking && candidate.maintenance == .granted,
             isPreferred: candidate.preference == .prefer,
             sameZoneCount: chosen.count { $0.zone == candidate.zone },
+            sameHostCount: chosen.count { $0.zone == candidate.zone && $0.host == candidate.host },
             isImpaired: candidate.isImpaired,
             sameShardCount: chosen.count { $0.shard == candidate.shard },
             hasRoleMajority: sameRoleCount > target / 2,
@@ -325,7 +345,7 @@ private struct VoterChoice {
                 return .catchUp(learner.id)
             }
             if isReady(learner) || learner.maintenance != nil { return nil }
-            return .stability(learner.id, settings.stabilizationTime - aliveFor)
+            return .stability(learner.id, stabilizationTime - aliveFor)
         }
         return waits + failed.map { .replacement($0.id) }
     }

@@ -37,6 +37,7 @@ extension ClusterEngine {
         if !view.hasEnded, leaseEnd < now {
             view.isExcused = !confirmExpiry(of: shard, leaseEnd, at: now)
         }
+        view.isPrimaryMissed = takeMissedPrimary(of: shard, at: now)
         view.stallAllowance = state.settings.stallAllowance
         view.isSyncOrdered = state.settings.durability == .sync
         view.requiresReplicas = state.settings.requiresReplicas

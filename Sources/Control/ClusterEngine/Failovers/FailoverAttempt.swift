@@ -43,6 +43,8 @@ struct FailoverAttempt: Identifiable, Sendable {
     var firstRequest: UInt64?
     /// Whether the log entry that promotes the successor has been proposed.
     var isProposed = false
+    /// Whether the primary is replaced even if it answers the leader, because others miss it.
+    var isPrimaryMissed = false
 
     /// Whether the successor has everything that the primary had when it handed over.
     func reaches(_ successor: FailoverPlan.Answer) -> Bool {

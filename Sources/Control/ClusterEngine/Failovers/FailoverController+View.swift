@@ -57,6 +57,8 @@ extension FailoverController {
         var alive: [NodeID] = []
         /// Whether the primary gets more time, although its lease has expired.
         var isExcused = false
+        /// Whether the primary's replicas and third hosts miss it, although it may hold a lease.
+        var isPrimaryMissed = false
         /// The time that is added to handover timeouts to allow for stalls of the machines.
         var stallAllowance = Duration.zero
     }

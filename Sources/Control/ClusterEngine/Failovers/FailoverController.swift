@@ -213,6 +213,10 @@ struct FailoverController: Sendable {
             view.restraint(behind: fence) == nil
         {
             start(view, .forced, .leaseExpired, now)
+        } else if view.isPrimaryMissed, view.restraint == nil {
+            // The attempt ends the renewals, and waits for the lease to expire.
+            start(view, .forced, .leaseExpired, now)
+            attempts[id]?.isPrimaryMissed = true
         }
     }
 
@@ -338,7 +342,9 @@ struct FailoverController: Sendable {
     ) -> [FailoverStep] {
         let shard = view.shard
         let hasReturned = returned[shard.id] != nil
-        let mayGoOn = attempt.cause == .leaseExpired && !hasReturned && fence != .ended
+        let mayGoOn =
+            attempt.cause == .leaseExpired && !hasReturned && fence != .ended
+            && !attempt.isPrimaryMissed
         if mayGoOn, attempt.answers[shard.primary] != nil {
             // The primary was only cut off for a while. Nothing is lost if it stays the primary.
             return end(attempt, at: now)

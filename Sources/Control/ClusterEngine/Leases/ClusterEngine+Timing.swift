@@ -67,5 +67,6 @@ extension ClusterEngine {
         raft.stalled(for: length, at: now)
         outbox.routes.stalled(for: length)
         controllers.failovers.stalled(for: length)
+        controllers.evictions.updateAll { [id = local.id] in $0.forget(observer: id) }
     }
 }

@@ -103,6 +103,7 @@ enum MutantPlan {
         case .damageTakenForTornEnd, .damagedPrimaryLeads: ["damaged-keys"]
         case .staleReplicaPromoted, .loadingPrimaryGivenUp: ["late-primaries"]
         case .completeFilesForgotten, .divergedWritesDropped: ["broken-copies", "failovers"]
+        case .lastReplicaEvicted, .lostReplicaAwaited: ["dying-hosts"]
         case .departedWritesDropped: ["late-returns"]
         case .oldHashReported, .pausedStillServes, .attemptsMix: ["slot-moves"]
         // Not slot-moves: the target compares the keys of a slot that moves alone.
