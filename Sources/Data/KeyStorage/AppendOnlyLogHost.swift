@@ -50,6 +50,11 @@ extension AppendOnlyLogHost {
         write(isRetry: false)
     }
 
+    /// Implements ``FlushControl/setFlushesFirst(_:)``.
+    package func setFlushesFirst(_ flushesFirst: Bool) {
+        update { $0.setFlushesFirst(flushesFirst) }
+    }
+
     @discardableResult
     private func write(isRetry: Bool) -> Bool {
         let (failure, isWritten, isCheckDue) = update {

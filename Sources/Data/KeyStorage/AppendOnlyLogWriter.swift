@@ -25,6 +25,8 @@ package struct KeyDiskState: Hashable, Sendable {
     package fileprivate(set) var flushed: UInt64 = 0
     /// The device has the stream up to this offset.
     package fileprivate(set) var flushedOffset: UInt64 = 0
+    /// Whether effects are flushed before they are acknowledged.
+    package fileprivate(set) var flushesFirst = false
     /// Which writes of clients the disk has room for.
     package fileprivate(set) var admission = DiskAdmission.unlimited
     /// The admission holds until the stream passes this offset. A commit renews it.
@@ -39,11 +41,17 @@ package struct KeyDiskState: Hashable, Sendable {
 
     package init() {}
 
+    /// Journal bytes that a replica may acknowledge.
+    package var kept: UInt64 { flushesFirst ? flushed : written }
+
+    /// The offset of the stream up to which the disk lets replies leave; `max` if none waits.
+    package var replyLimit: UInt64 { flushesFirst ? flushedOffset : .max }
+
     /// Whether the data thread has work now.
     ///
-    /// - Parameter awaitsEachFlush: Whether it acknowledges effects when they are flushed.
-    package func wakesDataThread(after old: KeyDiskState, awaitsEachFlush: Bool) -> Bool {
-        flushed != old.flushed && (awaitsEachFlush || old.flushed < awaited)
+    /// - Parameter isReplica: Whether it acknowledges effects to a primary.
+    package func wakesDataThread(after old: KeyDiskState, isReplica: Bool) -> Bool {
+        flushed != old.flushed && (flushesFirst && isReplica || old.flushed < awaited)
             || mayRewrite && !old.mayRewrite || admission.isStalled != old.admission.isStalled
             || admission.delaysWrites != old.admission.delaysWrites
     }
@@ -84,8 +92,6 @@ package struct AppendOnlyLogWriter<Storage: Disk> {
     package private(set) var isBaseRequested = false
     private let disk: Storage
     private let settings: AppendOnlyLogSettings
-    /// Whether effects are flushed before they are acknowledged.
-    private let flushesFirst: Bool
     /// Taken from the journal and not written.
     private var batch = StoreJournal.Batch()
     /// Journal bytes up to the end of the batch.
@@ -115,10 +121,10 @@ package struct AppendOnlyLogWriter<Storage: Disk> {
     ) {
         self.log = log
         self.disk = disk
-        self.flushesFirst = flushesFirst
         self.settings = settings
         writtenOffset = offset
         state.flushedOffset = offset
+        state.flushesFirst = flushesFirst
     }
 
     // MARK: Writing
@@ -282,11 +288,13 @@ package struct AppendOnlyLogWriter<Storage: Disk> {
     var wantsFlush: Bool {
         guard !isFlushing, !isReloading else { return false }
         if isTickDue || log.freesByFlush { return true }
-        return log.isFlushDue && (flushesFirst || state.flushed < state.awaited)
+        return log.isFlushDue && (state.flushesFirst || state.flushed < state.awaited)
             || (budget.mayRewrite || isReplacing) && log.unflushedByteCount >= Self.portionByteCount
     }
 
     mutating func requestPeriodicFlush() { isTickDue = true }
+
+    mutating func setFlushesFirst(_ flushesFirst: Bool) { state.flushesFirst = flushesFirst }
 
     /// - Parameter byteCount: Of the journal.
     mutating func requestFlush(through byteCount: UInt64) {

@@ -33,7 +33,9 @@ package enum LinkMessage {
     case request(ReplicaRequest)
     /// Reports the offset up to which the replica has applied the stream. It is repeated as a
     /// heartbeat. `hasRoom` says that the replica's disk has room for the writes of clients.
-    case acknowledgement(UInt64, isComplete: Bool, hasRoom: Bool = false)
+    /// `persistence` is how the replica has kept the acknowledged writes; 0.8.0 does not send it.
+    case acknowledgement(
+        UInt64, isComplete: Bool, hasRoom: Bool = false, persistence: PersistenceMode? = nil)
     /// The checksum of a slot's keys, in answer to `compare`.
     case digest(HashSlot, SlotDigest)
     /// Answers `flush`: the replica has flushed the stream to its disk up to this offset.
@@ -133,11 +135,12 @@ extension [UInt8] {
     mutating func add(_ message: LinkMessage) {
         switch message {
         case .request(let request): add(.request) { $0.add(request) }
-        case .acknowledgement(let offset, let isComplete, let hasRoom):
+        case .acknowledgement(let offset, let isComplete, let hasRoom, let persistence):
             add(.acknowledgement) {
                 $0.add(offset)
                 $0.add(isComplete ? 1 : 0 as UInt8)
-                if hasRoom { $0.add(1 as UInt8) }
+                $0.add(hasRoom ? 1 : 0 as UInt8)
+                if let persistence { $0.add(persistence.rawValue) }
             }
         case .digest(let slot, let digest):
             add(.digest) {
@@ -246,7 +249,8 @@ extension LinkMessage {
         case .acknowledgement:
             return .acknowledgement(
                 try reader.next(), isComplete: try reader.next(UInt8.self) != 0,
-                hasRoom: reader.rest.first == 1)
+                hasRoom: reader.rest.first == 1,
+                persistence: reader.rest.dropFirst().first.flatMap(PersistenceMode.init))
         case .digest:
             let slot = try reader.slot()
             let count = try reader.next(UInt64.self)

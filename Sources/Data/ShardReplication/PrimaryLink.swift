@@ -46,6 +46,8 @@ package struct PrimaryLink: Identifiable, Sendable {
     package private(set) var isComplete = false
     /// Whether the replica's disk would take the writes of clients.
     package private(set) var hasRoom = false
+    /// How the replica keeps the writes that it acknowledges; nil until it has said so.
+    package private(set) var persistence: PersistenceMode?
     /// When bytes were last received. A stall of this node moves the time forward.
     package private(set) var heard: Instant
     /// The end offset of the replication stream when the replica last sent something.
@@ -102,7 +104,8 @@ package struct PrimaryLink: Identifiable, Sendable {
         case .request(let request) where phase == .greeting:
             replica = request
             try begin(request, for: store)
-        case .acknowledgement(let offset, let isComplete, let hasRoom) where phase != .greeting:
+        case .acknowledgement(let offset, let isComplete, let hasRoom, let persistence)
+        where phase != .greeting:
             guard offset <= sent else {
                 throw .malformed(
                     "the replica acknowledged offset \(offset), but only \(sent) bytes were sent")
@@ -110,6 +113,7 @@ package struct PrimaryLink: Identifiable, Sendable {
             acknowledged = offset
             self.isComplete = isComplete
             self.hasRoom = hasRoom
+            self.persistence = persistence
         case .digest(let slot, let digest): digests.append((slot, digest))
         case .flushed(let offset) where awaitsFlush:
             guard offset <= sent else {

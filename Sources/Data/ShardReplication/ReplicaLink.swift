@@ -208,7 +208,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     ) {
         guard phase != .asking, acknowledged.duration(to: now) >= interval else { return }
         progress.keep(through: store.kept)
-        acknowledge(hasRoom: store.hasRoom, at: now)
+        acknowledge(for: store, at: now)
     }
 
     /// Acknowledges if the primary waits for that, and the disk has more than was acknowledged.
@@ -216,12 +216,16 @@ package struct ReplicaLink: Identifiable, Sendable {
         _ store: ReplicatedStore<Partitions, Log>, at now: Instant
     ) {
         guard wantsAnswer, progress.keep(through: store.kept) else { return }
-        acknowledge(hasRoom: store.hasRoom, at: now)
+        acknowledge(for: store, at: now)
     }
 
-    private mutating func acknowledge(hasRoom: Bool, at now: Instant) {
+    private mutating func acknowledge<Partitions, Log>(
+        for store: ReplicatedStore<Partitions, Log>, at now: Instant
+    ) {
         output.add(
-            .acknowledgement(progress.offset, isComplete: progress.isComplete, hasRoom: hasRoom))
+            .acknowledgement(
+                progress.offset, isComplete: progress.isComplete, hasRoom: store.hasRoom,
+                persistence: store.persistence))
         acknowledged = now
         if progress.isAllKept { wantsAnswer = false }
     }

@@ -103,14 +103,18 @@ extension ReplicatedStore {
     ///
     /// - Parameters:
     ///   - writer: Describes this process, so that the next one can find out whether records are
-    ///     missing. Nil if that is not needed.
+    ///     missing. Nil if that is not needed. A reload keeps the description that the store has,
+    ///     because the process may have started or stopped flushing since.
     ///   - acceptsLoss: Whether an operator wants damaged keys to be served as they are.
     package func endRecovery(
         as writer: JournalWriter? = nil, lacking loss: JournalLoss = .nothing,
         acceptsLoss: Bool = false
     ) {
         guard let found = recovery.take() else { preconditionFailure("no recovery has begun") }
-        self.writer = writer
+        if self.writer == nil {
+            self.writer = writer
+            flushPhase = writer?.flushesFirst == true ? .always : .periodic
+        }
         incompleteSlot = nil
         judge(found.position, lacking: loss)
         let isAccepted = isDamaged && acceptsLoss

@@ -58,6 +58,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Describes this process in the journal, so that the next process can find out whether records
     /// are missing. Nil if that is not needed.
     var writer: JournalWriter?
+    /// Whether the disk is flushed before writes are acknowledged.
+    var flushPhase = FlushPhase.periodic
     /// The state of the recovery from disk; nil outside of a recovery.
     var recovery: Recovery? = Recovery()
     /// What the files hold, while the memory is emptied for a copy; nil otherwise.
@@ -201,6 +203,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         keyspace.setSink(nil)
         log.withBacklog { $0.primaryStream = nil }
         if fallback == nil { fallback = Fallback(self) }
+        restartFlushSwitch()
         nextCopy = nil
         isRecovered = false
         keptBoot = .none

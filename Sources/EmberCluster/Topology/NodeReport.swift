@@ -28,6 +28,8 @@ package struct NodeReport: Hashable, Sendable {
     /// The delays that are too long for the lease; nil while the node's stalls and round trips fit
     /// the lease.
     package var leaseRisk: LeaseRisk?
+    /// How the node keeps its keys while the cluster's durability is `sync`; 0.8.0 does not say it.
+    package var syncPersistence: PersistenceMode?
 
     /// The maximum number of ``failures``. A node has about 20 checks.
     package static let failureLimit = 64

@@ -12,6 +12,9 @@ package protocol KeyPersistence: Sendable {
 
     var status: PersistenceStatus { get }
 
+    /// The node's own option; nil if it follows the cluster. It does not wait for the disk.
+    var fixedFlushing: PersistenceStatus.Flushing? { get }
+
     /// Requests a new base: a snapshot of all keys that replaces the older files. It begins within
     /// a second if the disk has room.
     ///
@@ -40,6 +43,13 @@ package protocol KeyPersistence: Sendable {
     func removeSetAside(_ id: String) async throws(ClusterError) -> Bool
 }
 
+extension KeyPersistence {
+    package var fixedFlushing: PersistenceStatus.Flushing? { nil }
+
+    /// How the node keeps its keys while the cluster's durability is `sync`.
+    var syncPersistence: PersistenceMode { fixedFlushing == .everysec ? .everysec : .always }
+}
+
 /// Keys or writes that a node does not use any more, and that no other node is known to hold.
 package struct SetAsideData: Hashable, Sendable {
     package let id: String
@@ -64,8 +74,18 @@ package struct PersistenceStatus: Hashable, Sendable {
         case everysec
         /// Before its reply.
         case always
+
+        /// Nil for a node without a disk.
+        package init?(_ mode: PersistenceMode) {
+            switch mode {
+            case .off: return nil
+            case .everysec: self = .everysec
+            case .always: self = .always
+            }
+        }
     }
 
+    /// The mode that is in force.
     package let flushing: Flushing
     /// Size of all files.
     package var byteCount = 0

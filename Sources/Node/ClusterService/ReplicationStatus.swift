@@ -23,14 +23,17 @@ package struct ReplicationStatus: Hashable, Sendable {
         package let lag: Duration
         /// The time since the primary last heard from the replica.
         package let silence: Duration
+        /// How the replica keeps the writes that it acknowledges; nil if it has not said so.
+        package let persistence: PersistenceMode?
 
         package init(
             node: NodeID, link: Link, offset: UInt64, lagBytes: UInt64, lag: Duration,
-            silence: Duration
+            silence: Duration, persistence: PersistenceMode? = nil
         ) {
             self.node = node
             self.link = link
             self.offset = offset
+            self.persistence = persistence
             self.lagBytes = lagBytes
             self.lag = lag
             self.silence = silence
@@ -72,6 +75,10 @@ package struct ReplicationStatus: Hashable, Sendable {
     }
 
     package var shard: ShardID
+    /// What an acknowledged write of the shard survives; nil on a replica.
+    package var guarantee: ShardGuarantee?
+    /// How this node keeps the writes that it acknowledges.
+    package var persistence = PersistenceMode.off
     /// The id of the current history (the part of the stream that the current primary has written),
     /// as 40 hexadecimal digits. It is nil while the node has no complete copy of the data.
     package var historyID: String?

@@ -1,7 +1,8 @@
 // The data thread's use of the key files on disk: it flushes the keys of slots that migrate to this
-// node, and drives the rewrite, a fresh copy of all keys that replaces older files.
+// node, and drives the rewrite, a fresh copy of all keys that replaces older files. It also makes
+// flushes follow the cluster's durability.
 
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 import ShardReplication
 import SlotMigration
 
@@ -95,6 +96,23 @@ extension DataDriver {
             flush = FlushProgress(offset: requested.offset)
             guard hasAdvanced else { return }
         }
+    }
+
+    // MARK: The cluster's durability
+
+    /// A node without an option of its own flushes before it acknowledges, unless it knows that the
+    /// cluster is `async`.
+    func followDurability(of assignment: MemberAssignment) {
+        guard let disk = ports.disk, disk.followsCluster else { return }
+        let flushesFirst = assignment.settings.durability == .sync || assignment.mayBeOutdated
+        if Mutant.syncWithoutFlushes.isPlanted, flushesFirst { return }
+        store.beginFlushSwitch(to: flushesFirst, on: disk)
+    }
+
+    func continueFlushSwitch() {
+        guard let disk = ports.disk else { return }
+        store.continueFlushSwitch(on: disk)
+        if !store.isSwitchingFlushes { ports.note(.statusChanged) }
     }
 
     // MARK: A full disk

@@ -189,7 +189,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         _ assignment: MemberAssignment, after hold: EffectProgress.Hold?, at now: Instant
     ) {
         if let hold { replies.hold = hold }
-        guard member.follow(assignment, at: now) else { return }
+        // The disk comes first, because the member releases the replies that were held for it.
+        followDurability(of: assignment)
+        guard member.follow(assignment, at: now) else { return ports.note(.statusChanged) }
         if case .replica = assignment.replication.role {
             answerWaiters { _ in true }
             // This node is now a replica, so end its migrations at once. The task that would end
@@ -271,6 +273,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         runRestores(at: now)
         while isStepDue {
             isStepDue = false
+            if store.isSwitchingFlushes { continueFlushSwitch() }
             member.noteAcknowledged()
             let movesKeys = !store.areKeysBusy && (mover.isBusy || keyMover.isBusy)
             if movesKeys {

@@ -95,9 +95,9 @@ package enum DataEvent: Sendable {
 
 /// The data thread's interface to the files in which a node persists its keys. The writer behind it
 /// decides when to flush and when to rewrite them.
-package protocol KeyDiskPort {
-    /// How many bytes of the append-only log's records (the journal) are flushed to disk.
-    var flushed: UInt64 { get }
+package protocol KeyDiskPort: FlushControl {
+    /// Whether the cluster's durability decides about flushes, and no option of this node.
+    var followsCluster: Bool { get }
     /// Whether the driver should now copy more keys for a rewrite (compaction) of the files.
     var mayRewrite: Bool { get }
     /// Writes the buffered records of the append-only log to the file, without waiting for a flush.
@@ -105,9 +105,6 @@ package protocol KeyDiskPort {
     /// - Returns: Whether the kernel has accepted the records.
     @discardableResult
     func commit() -> Bool
-    /// Requests a flush of the append-only log. ``KeyDiskEvent/changed`` follows when ``flushed``
-    /// has grown.
-    func requestFlush(through byteCount: UInt64)
     /// Queues a ``KeyDiskEvent/rewriteMayContinue`` behind the tasks that are already waiting.
     func requestRewriteStep()
 }

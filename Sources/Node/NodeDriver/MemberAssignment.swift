@@ -48,6 +48,9 @@ package struct MemberAssignment: Hashable, Sendable {
     package var isExporting = false
     /// The feature level whose formats the node uses on its links and in its append-only log.
     package var level = FeatureLevel.oldest
+    /// Whether the node may still be replaying entries from before its start, so that ``settings``
+    /// may be former ones.
+    package var mayBeOutdated = false
 
     package init(
         _ replication: ReplicationAssignment, inSync: [InSyncMember] = [],
@@ -85,6 +88,8 @@ package struct MemberAssignment: Hashable, Sendable {
         }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
         isExporting = view.state.isExporting
+        mayBeOutdated =
+            !view.condition.knowsPast && view.state.processes[view.selfID]?.boot != view.boot
         // A new node founds a cluster at its highest level, and may then join one at a lower level.
         let isNew = view.state.nodes.count == 1 && view.state.slots.assignedCount == 0
         if !isNew { level = view.state.featureLevel }

@@ -10,6 +10,7 @@ extension Replicator {
         var status = ReplicationStatus(shard: assignment.shard, offset: store.offset)
         status.historyID = store.histories?.current.replicationID
         status.formerID = store.histories?.former.last?.history.replicationID
+        status.persistence = store.persistence
         status.formerEnd = store.histories?.former.last?.end ?? 0
         if let histories = store.histories {
             let oldest = histories.oldest
@@ -38,7 +39,8 @@ extension Replicator {
             node: node, link: link.isComplete ? .connected : .synchronizing,
             offset: link.acknowledged,
             lagBytes: end - min(end, link.acknowledged),
-            lag: clock.lag(of: link.acknowledged, at: now), silence: link.heard.duration(to: now))
+            lag: clock.lag(of: link.acknowledged, at: now), silence: link.heard.duration(to: now),
+            persistence: link.persistence)
     }
 
     private func primary(_ node: NodeID, at now: Instant) -> ReplicationStatus.Primary {

@@ -30,6 +30,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     package private(set) var inSync = InSyncWatch(.async)
     private var settings = ClusterSettings()
     private var rule = ReplyRule.all
+    /// The end of the stream when this primary's replies began to wait for replicas; nil if they
+    /// do not.
+    private(set) var synchronousFrom: UInt64?
     /// Who may be promoted without an operator, and until when automatic failovers are paused.
     /// Copied from the ``MemberAssignment``.
     private var restraints: (successors: [NodeID], pauseEnd: Int64) = ([], 0)
@@ -98,6 +101,11 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
         if assignment.shard != last?.shard { leaveFormerShard(for: asked) }
         if isReassigned { replicator.follow(assignment, at: now) }
+        if !asked.isSynchronousPrimary {
+            synchronousFrom = nil
+        } else if isReassigned || synchronousFrom == nil {
+            synchronousFrom = replicator.store.offset
+        }
         limitFollowers(to: asked.followers, at: now)
         if !isPromoted { releaseReplies(as: assignment, again: isReassigned || isNewDurability) }
         return isReassigned

@@ -183,7 +183,8 @@ struct Node {
     private func recoverKeys(
         for replication: ReplicationService<LockedPartitions>, of runtime: NodeRuntime
     ) throws -> (any KeyPersistence)? {
-        if let flushing = settings.persistence {
+        if settings.persistence != .off {
+            let flushing = settings.persistence.flatMap(PersistenceStatus.Flushing.init)
             return try replication.keep(
                 in: runtime.directory, flushing, acceptsLoss: settings.repairsKeys)
         }

@@ -97,6 +97,9 @@ extension Node {
             { page in
                 guard let status = service.replicas.status else { return }
                 Self.write(status, of: runtime.nodeID, to: &page)
+                if let current = status.guarantee {
+                    Self.write(current, of: status.shard, to: &page)
+                }
             },
         ]
     }
@@ -128,12 +131,29 @@ extension Node {
     private static func write(_ status: PersistenceStatus, to page: inout MetricsText) {
         page.gauge("ember_aof_size_bytes", "Size of the append-only log on disk.", status.byteCount)
         page.gauge(
+            "ember_aof_fsync_always",
+            "Whether the node calls fsync before it acknowledges a write.",
+            status.flushing == .always ? 1 : 0)
+        page.gauge(
             "ember_aof_writes_refused", "Whether writes are refused because the disk is full.",
             status.failure == nil ? 0 : 1)
         page.gauge(
             "ember_aof_load_duration_seconds",
             "Time taken to load the data from disk at the last start.",
             Double(status.recoveryTime.wholeMilliseconds) / 1_000)
+    }
+
+    private static func write(
+        _ current: ShardGuarantee, of shard: ShardID, to page: inout MetricsText
+    ) {
+        page.family(
+            "ember_replication_guarantee", .gauge,
+            "Whether the shard has this guarantee. Only its primary reports it."
+        )
+        for guarantee in ShardGuarantee.allCases {
+            page.sample(
+                ["shard_id": "\(shard)", "guarantee": guarantee.rawValue], guarantee == current)
+        }
     }
 
     /// A primary reports its replicas, and a replica reports itself, so each may appear twice: use

@@ -266,6 +266,11 @@ package struct Scenario: Sendable {
             plan.addLatePrimaries(&$0)
             return plan
         },
+        Scenario("durability-switches", "power fails while nodes start and stop flushing") {
+            var plan = Plan.keepingKeys(&$0)
+            plan.addDurabilitySwitches(&$0)
+            return plan
+        },
         Scenario("broken-copies", "a second failure while a replica is copied") { random in
             var plan = Plan.keepingKeys(&random)
             plan.addInterruptedCopies(&random)

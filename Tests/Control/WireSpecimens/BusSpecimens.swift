@@ -89,6 +89,7 @@ extension Draw {
         report.leaseRisk = optional {
             LeaseRisk(lease: .seconds(2), stall: .milliseconds($0.int(1...9_000)), roundTrip: nil)
         }
+        report.syncPersistence = optional { PersistenceMode.allCases[$0.int(0...2)] }
         return report
     }
 

@@ -8,7 +8,7 @@ import ShardReplication
 import TestKit
 
 /// A store whose journal goes to a simulated disk, as one process has them.
-final class KeptStore: AppendOnlyLogHost {
+final class KeptStore: AppendOnlyLogHost, FlushControl {
     /// The disk has failed, or does not take the journal.
     struct Failure: Error {
         let message: String
@@ -93,7 +93,8 @@ final class KeptStore: AppendOnlyLogHost {
     var journal: UnguardedBacklog { store.log }
     var keyByteCount: Int { store.keyspace.copyByteCount }
     var log: AppendOnlyLog<SimDisk> { writer.log }
-    var kept: UInt64 { writer.state.written }
+    var kept: UInt64 { writer.state.kept }
+    var flushed: UInt64 { writer.state.flushed }
     var admission: DiskAdmission { writer.state.admission }
     var mayRewrite: Bool { writer.state.mayRewrite }
 

@@ -14,7 +14,10 @@ final class ManualDisk: KeyDiskPort {
     var flushed: UInt64 = 0
     private(set) var requested: UInt64 = 0
     let mayRewrite = false
+    var followsCluster = false
+    private(set) var flushesFirst = false
 
+    func setFlushesFirst(_ flushesFirst: Bool) { self.flushesFirst = flushesFirst }
     func commit() -> Bool { true }
     func requestFlush(through byteCount: UInt64) { requested = byteCount }
     func requestRewriteStep() {}

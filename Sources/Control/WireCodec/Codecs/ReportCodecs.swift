@@ -2,7 +2,8 @@ package import EmberCluster
 
 // The byte layouts of the report that a node gives about itself when another node asks:
 //
-// NodeReport  text release, text zone, varint wall time, records of Failure, optional LeaseRisk
+// NodeReport  text release, text zone, varint wall time, records of Failure, optional LeaseRisk;
+//             tagged: 1 u8 persistence under sync
 // LeaseRisk   varint milliseconds of the lease, the stall and the round trip; 0 if there is none
 // Failure     text check, text message, varint since
 
@@ -13,6 +14,7 @@ extension NodeReport: WireCodable {
         writer.varint(UInt64(clamping: wallTime))
         writer.records(failures)
         writer.optional(leaseRisk)
+        writer.tagged(1, syncPersistence)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -22,6 +24,15 @@ extension NodeReport: WireCodable {
         wallTime = Int64(try reader.counter("wall time"))
         failures = try reader.records("failures", limit: Self.failureLimit)
         leaseRisk = try reader.optional("lease risk")
+        syncPersistence = try reader.tagged(1, "persistence")
+    }
+}
+
+extension PersistenceMode: WireCodable {
+    package func encode(into writer: inout WireWriter) { writer.uint8(rawValue) }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self = try reader.choice("persistence")
     }
 }
 

@@ -143,6 +143,10 @@ package struct Finding: Hashable, Sendable {
         /// each node. The finding also appears while a full or failing disk prevents a node from
         /// saving orphaned keys.
         case dataSetAside = "data_set_aside"
+        /// Durability is `sync`, but a node runs with `--persistence everysec` or `none`, so a
+        /// power failure can lose acknowledged writes. If all nodes have the same option, this is
+        /// reported once for the whole cluster, as `info`.
+        case fsyncDisabled = "fsync_disabled"
         /// Automatic failover is turned off in the cluster's settings.
         case failoverDisabled = "failover_disabled"
         /// An operator has paused automatic failover.
@@ -198,7 +202,7 @@ package struct Finding: Hashable, Sendable {
             [
                 .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
                 .nodeCheckFailed, .mixedVersions, .reportsMissing, .leaseTooShort, .leaseAtRisk,
-                .dataSetAside, .certificateRejected, .clientsRejected,
+                .dataSetAside, .certificateRejected, .clientsRejected, .fsyncDisabled,
             ].contains(self)
         }
 
@@ -221,7 +225,7 @@ package struct Finding: Hashable, Sendable {
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
                 .clockSkew, .leaseTooShort, .leaseAtRisk, .leaseRaised, .domainDown,
-                .maintenanceExpired,
+                .maintenanceExpired, .fsyncDisabled,
                 .archiveUnavailable, .archiveBehind, .archiveDamaged, .archiveMaintenanceFailed,
                 .backupFailed, .backupOverdue, .keysFlushed, .slotsEmptied, .shardRestartedEmpty,
                 .dataSetAside:

@@ -100,6 +100,7 @@ package struct FindingRules: Sendable {
         case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
             archiveFindings(code)
+        case .fsyncDisabled: fsyncDisabled
         case .failoverDisabled: failoverDisabled
         case .keysFlushed: keysFlushed
         case .slotsEmptied: slotsEmptied

@@ -70,6 +70,7 @@ package struct FindingTracker: Sendable {
         var report = service.published.findings.report(
             failing, release: release, at: service.wallMilliseconds())
         report.leaseRisk = service.view.condition.leaseRisk
+        report.syncPersistence = service.persistence?.syncPersistence ?? .off
         return report
     }
 }

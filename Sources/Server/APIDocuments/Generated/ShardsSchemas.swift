@@ -95,6 +95,9 @@ public struct LinkedReplicaDocument: Codable, Hashable, Sendable {
     @Nullable public var last_heard_age_ms: Int64?
     /// The reason for the last disconnection, or null if there has been none.
     @Nullable public var last_end: String?
+    /// The persistence mode that is in force on the replica. Omitted if it is disconnected, or runs
+    /// 0.8.0.
+    public var persistence: String?
 
     package init(
         node_id: String,
@@ -103,7 +106,8 @@ public struct LinkedReplicaDocument: Codable, Hashable, Sendable {
         lag_bytes: UInt64? = nil,
         lag_ms: Int64? = nil,
         last_heard_age_ms: Int64? = nil,
-        last_end: String? = nil
+        last_end: String? = nil,
+        persistence: String? = nil
     ) {
         self.node_id = node_id
         self.link = link
@@ -112,6 +116,7 @@ public struct LinkedReplicaDocument: Codable, Hashable, Sendable {
         self.lag_ms = lag_ms
         self.last_heard_age_ms = last_heard_age_ms
         self.last_end = last_end
+        self.persistence = persistence
     }
 }
 
@@ -262,6 +267,14 @@ public struct ShardReplicationDocument: Codable, Hashable, Sendable {
     public var failed_syncs: Int
     /// The number of partial resyncs, which send only the missing writes.
     public var partial_syncs: Int
+    /// What an acknowledged write survives now. `durable`: it is on the disk of every in-sync
+    /// member. `sync_without_fsync`: every in-sync member has it, but a power failure can lose it.
+    /// `switching`: durability has become `sync`, and an in-sync replica still lacks earlier
+    /// writes. `async`: a failover can lose it. `unknown`: an in-sync replica is disconnected, or
+    /// runs 0.8.0. Omitted if the primary runs 0.8.0.
+    public var guarantee: String?
+    /// The persistence mode that is in force on the primary. Omitted if it runs 0.8.0.
+    public var persistence: String?
 
     package init(
         shard_id: String,
@@ -274,7 +287,9 @@ public struct ShardReplicationDocument: Codable, Hashable, Sendable {
         replicas: [LinkedReplicaDocument],
         full_syncs: Int,
         failed_syncs: Int,
-        partial_syncs: Int
+        partial_syncs: Int,
+        guarantee: String? = nil,
+        persistence: String? = nil
     ) {
         self.shard_id = shard_id
         self.primary_id = primary_id
@@ -287,5 +302,7 @@ public struct ShardReplicationDocument: Codable, Hashable, Sendable {
         self.full_syncs = full_syncs
         self.failed_syncs = failed_syncs
         self.partial_syncs = partial_syncs
+        self.guarantee = guarantee
+        self.persistence = persistence
     }
 }

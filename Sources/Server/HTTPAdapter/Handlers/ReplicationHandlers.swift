@@ -36,7 +36,8 @@ extension ShardReplicationDocument {
                 LinkedReplicaDocument(LinkedReplica($0, seenBy: status))
             },
             full_syncs: status.fullSyncs, failed_syncs: status.failedSyncs,
-            partial_syncs: status.partialSyncs)
+            partial_syncs: status.partialSyncs, guarantee: status.guarantee?.rawValue,
+            persistence: status.persistence.description)
     }
 }
 
@@ -49,7 +50,7 @@ extension LinkedReplicaDocument {
             offset: replica?.offset, lag_bytes: replica?.lagBytes,
             lag_ms: replica?.lag.wholeMilliseconds,
             last_heard_age_ms: replica?.silence.wholeMilliseconds,
-            last_end: linked.lastEnd)
+            last_end: linked.lastEnd, persistence: replica?.persistence?.description)
     }
 }
 

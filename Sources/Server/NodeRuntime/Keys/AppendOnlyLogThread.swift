@@ -50,7 +50,7 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     private let writer: Mutex<AppendOnlyLogWriter<Storage>>
     /// Held during a flush, and while the files are read again.
     private let device = Mutex(())
-    private let flushing: PersistenceStatus.Flushing
+    let fixedFlushing: PersistenceStatus.Flushing?
     private let progress: EffectProgress
     private let ports: Ports
     private let log: Logger
@@ -60,6 +60,7 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     /// Copies of ``KeyDiskState``, for threads that must not wait for the lock.
     private let writtenByteCount = Atomic<UInt64>(0)
     private let flushedByteCount = Atomic<UInt64>(0)
+    private let flushesFirst: Atomic<Bool>
     private let isRewriteAllowed = Atomic<Bool>(false)
     /// In nanoseconds of the node's clock; 0: none is under way.
     private let writeBegan = Atomic<Int64>(0)
@@ -77,20 +78,23 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     private let reading = Mutex<(thread: NIOThreadPool?, isStopped: Bool)>((nil, false))
     private let cursor = Mutex(AppendOnlyLogCursor())
 
-    /// - Parameter time: How long the recovery has taken.
+    /// - Parameters:
+    ///   - time: How long the recovery has taken.
+    ///   - flushing: Nil to follow the cluster.
     init(
         _ recovered: RecoveredAppendOnlyLog<Storage>, in time: Duration, on disk: Storage,
-        _ journal: GuardedBacklog, _ flushing: PersistenceStatus.Flushing,
+        _ journal: GuardedBacklog, _ flushing: PersistenceStatus.Flushing?,
         _ settings: AppendOnlyLogSettings, _ progress: EffectProgress, ports: Ports, log: Logger
     ) {
         writer = Mutex(
             AppendOnlyLogWriter(
-                recovered.log, at: journal.offset, on: disk, flushesFirst: flushing == .always,
+                recovered.log, at: journal.offset, on: disk, flushesFirst: flushing != .everysec,
                 settings))
         recovery = (recovered.byteCount, time)
         self.disk = disk
         self.journal = journal
-        self.flushing = flushing
+        fixedFlushing = flushing
+        flushesFirst = Atomic(flushing != .everysec)
         self.progress = progress
         self.ports = ports
         self.log = log
@@ -99,7 +103,7 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     }
 
     func start() {
-        if flushing == .always { progress.flush(through: journal.offset) }
+        if isFlushingFirst { progress.flush(through: journal.offset) }
         tick()
         loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
             self.tick()
@@ -178,16 +182,11 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     func publish(_ state: KeyDiskState, after old: KeyDiskState) {
         writtenByteCount.store(state.written, ordering: .releasing)
         flushedByteCount.store(state.flushed, ordering: .releasing)
+        flushesFirst.store(state.flushesFirst, ordering: .releasing)
         isRewriteAllowed.store(state.mayRewrite, ordering: .relaxed)
         progress.admit(state.admission, through: state.admittedOffset)
-        if flushing == .always, state.flushedOffset != old.flushedOffset {
-            progress.flush(through: state.flushedOffset)
-        }
-        if state.wakesDataThread(
-            after: old, awaitsEachFlush: flushing == .always && ports.isReplica())
-        {
-            ports.send(.changed)
-        }
+        if state.replyLimit != old.replyLimit { progress.flush(through: state.replyLimit) }
+        if state.wakesDataThread(after: old, isReplica: ports.isReplica()) { ports.send(.changed) }
         logChanges(from: old, to: state)
     }
 
@@ -204,6 +203,11 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
             log.error("writes are refused: \(Self.shortage); delete keys, or free some disk space")
         } else if before.refusesWrites, !now.refusesWrites {
             log.notice("writes are accepted again: disk space is available")
+        }
+        if state.flushesFirst != old.flushesFirst {
+            log.info(
+                "fsync follows the cluster's durability",
+                metadata: ["persistence": state.flushesFirst ? "always" : "everysec"])
         }
         if state.isRewriteBlocked, !old.isRewriteBlocked {
             log.warning(
@@ -249,7 +253,10 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
 
     // MARK: StoreDisk and KeyDiskPort
 
-    var kept: UInt64 { flushing == .always ? flushed : writtenByteCount.load(ordering: .acquiring) }
+    private var isFlushingFirst: Bool { flushesFirst.load(ordering: .acquiring) }
+
+    var followsCluster: Bool { fixedFlushing == nil }
+    var kept: UInt64 { isFlushingFirst ? flushed : writtenByteCount.load(ordering: .acquiring) }
     var flushed: UInt64 { flushedByteCount.load(ordering: .acquiring) }
     var admission: DiskAdmission { progress.diskAdmission }
     var mayRewrite: Bool { isRewriteAllowed.load(ordering: .relaxed) }
@@ -272,7 +279,7 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
 
     var writingSince: Instant? {
         let write = writeBegan.load(ordering: .relaxed)
-        let flush = flushing == .always ? flushBegan.load(ordering: .relaxed) : 0
+        let flush = isFlushingFirst ? flushBegan.load(ordering: .relaxed) : 0
         guard write != 0 || flush != 0 else { return nil }
         return [write, flush].filter { $0 != 0 }.min().map(Instant.init(nanoseconds:))
     }
@@ -287,7 +294,7 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     // MARK: KeyPersistence
 
     var status: PersistenceStatus {
-        var status = PersistenceStatus(flushing)
+        var status = PersistenceStatus(isFlushingFirst ? .always : .everysec)
         writer.withLock { writer in
             status.byteCount = writer.log.byteCount
             status.isBaseUnderWay =

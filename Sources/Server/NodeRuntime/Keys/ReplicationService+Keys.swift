@@ -20,10 +20,12 @@ extension ReplicationService {
     /// keys are loaded. The process ends if they cannot be read; the log names file and offset
     /// then, and says what to do.
     ///
-    /// - Parameter acceptsLoss: Whether the operator wants what is left of damaged files to be
-    ///   served.
+    /// - Parameters:
+    ///   - flushing: Nil to follow the cluster's durability. Until the node knows that setting, it
+    ///     flushes before each acknowledgement.
+    ///   - acceptsLoss: Whether the operator wants what is left of damaged files to be served.
     package func keep(
-        in directory: DataDirectory, _ flushing: PersistenceStatus.Flushing,
+        in directory: DataDirectory, _ flushing: PersistenceStatus.Flushing?,
         _ settings: AppendOnlyLogSettings = AppendOnlyLogSettings(), acceptsLoss: Bool = false
     ) throws -> any KeyPersistence {
         let disk = try directory.openKeys()
@@ -43,12 +45,12 @@ extension ReplicationService {
     ///   writes.
     func keep(
         on disk: some Disk & Sendable, at place: BootPlace,
-        _ flushing: PersistenceStatus.Flushing, _ settings: AppendOnlyLogSettings,
+        _ flushing: PersistenceStatus.Flushing?, _ settings: AppendOnlyLogSettings,
         acceptsLoss: Bool = false
     ) -> any KeyPersistence {
         effects.load(true)
         keyspace.takeRecovered(in: nil)
-        let writer = JournalWriter(place: place, flushesFirst: flushing == .always)
+        let writer = JournalWriter(place: place, flushesFirst: flushing != .everysec)
         let keys = KeysOnDisk(flushing)
         // The loop takes tasks in their order, so those of the control side wait for the keys.
         loop.execute { [self] in
@@ -67,7 +69,7 @@ extension ReplicationService {
 
     /// Reads all files twice, which is a small part of the work.
     private func load<Storage: Disk & Sendable>(
-        from disk: Storage, as writer: JournalWriter, _ flushing: PersistenceStatus.Flushing,
+        from disk: Storage, as writer: JournalWriter, _ flushing: PersistenceStatus.Flushing?,
         _ settings: AppendOnlyLogSettings, _ acceptsLoss: Bool
     ) throws(AppendOnlyLogError) -> any KeyDisk {
         let start = NodeClock.now()
@@ -176,12 +178,12 @@ private final class KeysOnDisk: KeyPersistence {
         init(_ keyDisk: any KeyPersistence) { self.keyDisk = keyDisk }
     }
 
-    private let flushing: PersistenceStatus.Flushing
+    let fixedFlushing: PersistenceStatus.Flushing?
     /// Set once, and then owned by this object. Every flush of a client's connection reads it, and
     /// an `AtomicLazyReference` would cost 600 instructions each time.
     private let reference = Atomic<Unmanaged<Loaded>?>(nil)
 
-    init(_ flushing: PersistenceStatus.Flushing) { self.flushing = flushing }
+    init(_ flushing: PersistenceStatus.Flushing?) { fixedFlushing = flushing }
 
     deinit { reference.load(ordering: .acquiring)?.release() }
 
@@ -196,7 +198,9 @@ private final class KeysOnDisk: KeyPersistence {
     var isDamaged: Bool { loaded?.keyDisk.isDamaged ?? false }
     var knownSetAside: [SetAsideData] { loaded?.keyDisk.knownSetAside ?? [] }
     var hasUnsavedOrphans: Bool { loaded?.keyDisk.hasUnsavedOrphans ?? false }
-    var status: PersistenceStatus { loaded?.keyDisk.status ?? PersistenceStatus(flushing) }
+    var status: PersistenceStatus {
+        loaded?.keyDisk.status ?? PersistenceStatus(fixedFlushing ?? .always)
+    }
 
     func requestBase() throws(ClusterError) { try loadedKeyDisk().requestBase() }
 

@@ -191,7 +191,7 @@ extension DataLoop: DataPorts {
 
     func note(_ event: DataEvent) {
         switch event {
-        case .statusChanged: outputs.status(driver.replicator.status(at: NodeClock.now()))
+        case .statusChanged: outputs.status(driver.member.status(at: NodeClock.now()))
         case .replicationEnded(let link):
             log.notice(
                 "replication link ended",

@@ -240,6 +240,7 @@ private func writePersistence(_ status: PersistenceStatus?, to info: inout InfoT
     info.field("aof_base_size", status.baseByteCount)
     info.field("aof_buffer_length", status.unwrittenByteCount)
     info.field("aof_pending_bio_fsync", status.isFlushDue ? 1 : 0)
+    info.field("ember_appendfsync", text: status.flushing.rawValue)
     info.field("ember_recovered_bytes", status.recoveredByteCount)
     info.field("ember_recovery_ms", status.recoveryTime.wholeMilliseconds)
 }

@@ -82,6 +82,9 @@ struct ReplicationPicture {
         if let primary { writeLink(to: primary, &info) } else { writeReplicas(&info) }
         info.field(
             "ember_durability", view.state.settings.durability == .sync ? "sync" : "async")
+        if let guarantee = status?.guarantee {
+            info.field("ember_guarantee", text: guarantee.rawValue)
+        }
         info.field("master_failover_state", "no-failover")
         info.field("master_replid", text: status?.historyID ?? Self.noHistory)
         info.field("master_replid2", text: status?.formerID ?? Self.noHistory)

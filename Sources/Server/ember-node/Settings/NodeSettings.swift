@@ -54,10 +54,10 @@ struct NodeSettings {
     var announceTLSPort: Int?
     var announceHTTPTLSPort: Int?
     var sentinel = SentinelListening()
-    /// When the disk must have a write; nil: keys are in memory only. `always` costs each write a
-    /// flush of the device. `everysec` loses about a second when the machine loses power, and
-    /// nothing when only the process ends.
-    var persistence: PersistenceStatus.Flushing? = .everysec
+    /// When the disk must have a write; nil: as the cluster's durability says. `always` costs each
+    /// write a flush of the device. `everysec` loses about a second when the machine loses power,
+    /// and nothing when only the process ends.
+    var persistence: PersistenceMode?
     /// Redis keeps 1 MiB, and beside it up to 256 MiB of unsent output for each replica. Here all
     /// replicas read from this one buffer, so it must hold what clients write while the slowest one
     /// is behind: half a second at 60 MB/s. Lower: a broken link costs a full copy. Higher: memory,
@@ -176,8 +176,7 @@ struct SettingsReader {
 
     /// A node without a disk cannot keep the promise of `sync`, so by default it founds a cache.
     private mutating func completeDurability() {
-        guard sources.values["durability"] == nil, sources.values["persistence"]?.text == "none"
-        else { return }
+        guard sources.values["durability"] == nil, settings.persistence == .off else { return }
         settings.engine.durability = .async
     }
 

@@ -36,11 +36,12 @@ extension Setting {
             Setting(
                 "persistence", \.persistence,
                 .choice(
-                    [("none", nil), ("everysec", .everysec), ("always", .always)],
-                    refusal: "is not 'none', 'everysec' or 'always'"),
+                    [("auto", nil), ("none", .off), ("everysec", .everysec), ("always", .always)],
+                    refusal: "is not 'auto', 'none', 'everysec' or 'always'"),
                 help: """
                     how keys are saved to disk: 'none' keeps them in memory only, 'everysec' calls \
-                    fsync every second, 'always' calls fsync before acknowledging a write
+                    fsync every second, 'always' calls fsync before acknowledging a write; \
+                    'auto' is 'always' while the cluster's durability is sync, and else 'everysec'
                     """),
             // The tables of an empty store take a little more than 1 MiB.
             Setting(

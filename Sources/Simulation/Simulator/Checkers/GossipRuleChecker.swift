@@ -223,6 +223,7 @@ final class GossipRuleChecker: Checker {
         case .split, .cut, .loss, .lossy, .lag, .reset, .misdirect: networkTrouble = time
         case .voting, .transfer, .meet, .gather, .handOver, .takeOver, .migrate,
             .cancel, .steer, .ambush, .stall, .stallData, .interrupt, .fillKeys, .hangKeys,
+            .setDurability,
             .setLease, .setVoters, .request, .maintain, .bucket, .object, .archive, .longCommand,
             .lockOut:
             break

@@ -166,6 +166,12 @@ package enum Rule: String, Sendable {
     case staleReplicaPromoted
     /// A restarted replica replaces a primary that is still loading its keys.
     case loadingPrimaryReplaced
+    /// Key files claim to have all writes that their process has acknowledged, and lack some.
+    case filesOverstate
+    /// A shard reports `durable`, and an in-sync member has not flushed an acknowledged write.
+    case guaranteeOverstated
+    /// A node without an option of its own does not flush as the cluster's durability says.
+    case durabilityIgnored
     /// The data of a member advances between its report and the leader's choice.
     case dataMovesAfterReport
 

@@ -7,6 +7,8 @@ package struct DiskConditions: Sendable {
     package var latencyMean: Int64 = 300_000
     /// A restarted process needs up to this much longer to load its keys.
     package var loadTimeMax: Int64 = 0
+    /// Whether operators change the durability during the run. All nodes follow it.
+    package var switchesDurability = false
 }
 
 /// How the writes of a run become safe, and how long disks and pretended replicas take for that.
@@ -50,6 +52,15 @@ struct StorageModel {
     mutating func cutPower(of volume: SimVolume) { volume.losePower(using: &diskRandom) }
 
     // MARK: Key files
+
+    /// The option of a node that is to flush in this way; nil if it leaves that to the cluster.
+    /// Every second node does so where the durability of the run has the same result.
+    func option(
+        for flushing: PersistenceStatus.Flushing, of node: SimNode, in plan: Plan
+    ) -> PersistenceStatus.Flushing? {
+        let isImplied = (flushing == .always) == hasPromises && node.index.isMultiple(of: 2)
+        return isImplied || plan.disk.switchesDurability ? nil : flushing
+    }
 
     mutating func drawSlowLoad(upTo limit: Int64) -> Int64 {
         limit == 0 ? 0 : Int64(promiseRandom.below(Int(limit / 1_000))) * 1_000

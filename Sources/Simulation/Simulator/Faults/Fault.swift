@@ -94,6 +94,8 @@ package struct Fault: Hashable, Sendable {
         case setLease(Int, milliseconds: Int)
         /// An operator asks the node to change the number of voters.
         case setVoters(Int, ClusterSettings.Voters)
+        /// An operator asks the node to change the cluster's durability.
+        case setDurability(Int, isSync: Bool)
         /// An operator wants a node to lead.
         case transfer(Int)
         /// An operator wants the shard of the node to have another primary: this node, if it is a
@@ -223,6 +225,7 @@ extension Fault.Action: CustomStringConvertible {
         case .transfer(let node): "transfer n\(node)"
         case .setLease(let node, let milliseconds): "lease n\(node) \(milliseconds)"
         case .setVoters(let node, let voters): "voters n\(node) \(voters.rawValue)"
+        case .setDurability(let node, let isSync): "\(isSync ? "sync" : "async") n\(node)"
         case .handOver(let node): "handover n\(node)"
         case .takeOver(let node): "takeover n\(node)"
         case .migrate(let node, let slot, let count): "migrate n\(node) \(slot) \(count)"
@@ -336,6 +339,7 @@ extension Fault.Action: CustomStringConvertible {
         case "prefer": self = .voting(node, .prefer)
         case "never": self = .voting(node, .never)
         case "transfer": self = .transfer(node)
+        case "sync", "async": self = .setDurability(node, isSync: name == "sync")
         case "gather": self = .gather(node)
         case "handover": self = .handOver(node)
         case "takeover": self = .takeOver(node)

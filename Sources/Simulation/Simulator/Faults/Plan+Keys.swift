@@ -47,6 +47,30 @@ extension Plan {
         faultDuration = 16_000_000_000
     }
 
+    /// The durability changes back and forth. Machines lose power while their slow disks switch, or
+    /// soon after. With a short backlog, they come back for a copy and meet the next change in it.
+    mutating func addDurabilitySwitches(_ random: inout SplitMix64) {
+        disk.switchesDurability = true
+        disk.latencyMean = Int64(2 + random.below(20)) * 1_000_000
+        promisingShare = 0
+        clients.thinkTime = 15_000_000
+        let count = nodeCount + spareCount
+        var at: Int64 = 0
+        for number in 0..<8 {
+            let isSync = number.isMultiple(of: 2)
+            schedule.add(Fault(at: at, .setDurability(random.below(count), isSync: isSync)))
+            let span = random.pick([10 * disk.latencyMean, 600_000_000])
+            let cut = at + Int64(random.below(Int(span / 1_000))) * 1_000
+            let share = random.pick([0, 300, 300, 1_000])
+            for node in 0..<count where random.chance(share) {
+                let absence = Int64(50 + random.below(1_000)) * 1_000_000
+                schedule.add(Fault(at: cut, .crash(node), for: absence))
+            }
+            at += Int64(random.pick([30, 3_000, 3_000, 7_000])) * 1_000_000
+        }
+        faultDuration = at + 1_000_000_000
+    }
+
     /// Replicas fall behind the backlog, and something else fails while they are copied.
     mutating func addInterruptedCopies(_ random: inout SplitMix64) {
         backlogByteLimit = 1

@@ -139,7 +139,8 @@ extension World {
     ) {
         process.keyDisk?.commit()
         guard node.process === process else { return answer(written.request, .closed) }
-        if storage.isSynchronous || storage.hasPromises || process.keyDisk?.flushing == .always {
+        let mayWait = storage.isSynchronous || storage.hasPromises || plan.disk.switchesDurability
+        if mayWait || process.keyDisk?.flushing == .always {
             return hold(written, since: primarySince, at: node, process)
         }
         if node.writeLatency > 0, time < process.busyUntil {

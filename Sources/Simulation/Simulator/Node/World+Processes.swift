@@ -51,7 +51,8 @@ extension World {
                     persistence = node.settingsRandom.pick(PersistenceStatus.Flushing.allCases)
                 }
                 node.volume.keys.capacity = plan.keyDiskByteCount
-                return try SimAppendOnlyLogThread(persistence, for: keys, of: node, in: self)
+                let option = storage.option(for: persistence, of: node, in: plan)
+                return try SimAppendOnlyLogThread(option, for: keys, of: node, in: self)
             }
             if plan.clients.users > 0 { process.published.access.configure(hasClusterSecret: true) }
             if storage.isSynchronous { attachReplicas(to: process) }
@@ -320,6 +321,7 @@ extension SimProcess {
     /// The next process may lack what was written from this time on; nil if it has everything.
     fileprivate func startOfLoss(by ending: World.Ending) -> Int64? {
         guard let keyDisk else { return 0 }
-        return keyDisk.flushing == .everysec && ending == .powerLost ? keyDisk.flushedTime : nil
+        let mayLose = replicator.store.persistence != .always
+        return mayLose && ending == .powerLost ? keyDisk.flushedTime : nil
     }
 }

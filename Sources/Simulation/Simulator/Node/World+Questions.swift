@@ -28,7 +28,7 @@ struct SimReports: ShardReplicas, KeyImports, @unchecked Sendable {
     /// Only the grants of maintenances ask for it.
     var status: ReplicationStatus? {
         guard world.plan.maintenances != nil else { return nil }
-        return process.replicator.status(at: node.clock.now(at: world.time))
+        return process.member.status(at: node.clock.now(at: world.time))
     }
 
     func progress(of _: JobID) -> ImportProgress? {

@@ -12,7 +12,7 @@ typealias SimStore = ReplicatedStore<UnguardedPartitions, UnguardedBacklog>
 /// The virtual thread and timer of a node's ``AppendOnlyLogWriter``. It does nothing when the
 /// process has ended, which a failing disk can bring about within a step.
 final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
-    let flushing: PersistenceStatus.Flushing
+    let followsCluster: Bool
     let disk: SimDisk
     let journal: UnguardedBacklog
     private unowned let world: World
@@ -50,11 +50,13 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
     }
 
     /// Reads what former processes have left.
+    ///
+    /// - Parameter flushing: Nil to follow the cluster's durability.
     init(
-        _ flushing: PersistenceStatus.Flushing, for store: SimStore, of node: SimNode,
+        _ flushing: PersistenceStatus.Flushing?, for store: SimStore, of node: SimNode,
         in world: World
     ) throws(AppendOnlyLogError) {
-        self.flushing = flushing
+        followsCluster = flushing == nil
         self.store = store
         self.node = node
         self.world = world
@@ -62,14 +64,15 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         journal = store.log
         id = node.processID
         flushedTime = world.time
-        signature = JournalWriter(place: node.place, flushesFirst: flushing == .always)
+        signature = JournalWriter(place: node.place, flushesFirst: flushing != .everysec)
         store.keyspace.takeRecovered(in: nil)
         let settings = Self.settings(of: node)
         _ = try AppendOnlyLogMarker.reconcile(
             in: node.volume.root, withLogOn: disk, knowing: settings.versions)
         let log = try Self.recover(store, from: disk, as: signature, settings, node.acceptsKeyLoss)
         writer = AppendOnlyLogWriter(
-            log, at: store.offset, on: disk, flushesFirst: flushing == .always, settings)
+            log, at: store.offset, on: disk, flushesFirst: signature.flushesFirst, settings)
+        state = writer.state
         store.disk = self
     }
 
@@ -107,11 +110,12 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         guard let process else { return }
         let effects = process.published.effects
         effects.admit(state.admission, through: state.admittedOffset)
-        if flushing == .always, state.flushedOffset != old.flushedOffset {
-            effects.flush(through: state.flushedOffset)
+        if state.replyLimit != old.replyLimit { effects.flush(through: state.replyLimit) }
+        if state.flushesFirst != old.flushesFirst {
+            world.trace(.disk, node, 8) { "flushes first: \(state.flushesFirst)" }
         }
         let isReplica = process.replicator.assignment?.isPrimary == false
-        if state.wakesDataThread(after: old, awaitsEachFlush: flushing == .always && isReplica) {
+        if state.wakesDataThread(after: old, isReplica: isReplica) {
             world.hand(.task(.disk(.changed)), to: process, of: node)
         }
         if state.admission.refusesWrites != old.admission.refusesWrites {
@@ -137,7 +141,10 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
 
     // MARK: StoreDisk and KeyDiskPort
 
-    var kept: UInt64 { flushing == .always ? state.flushed : state.written }
+    /// The mode that is in force.
+    var flushing: PersistenceStatus.Flushing { state.flushesFirst ? .always : .everysec }
+    var flushedOffset: UInt64 { state.flushedOffset }
+    var kept: UInt64 { state.kept }
     var flushed: UInt64 { state.flushed }
     var admission: DiskAdmission { state.admission }
     var mayRewrite: Bool { state.mayRewrite }

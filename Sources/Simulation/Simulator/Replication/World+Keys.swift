@@ -44,6 +44,14 @@ extension World {
         }
     }
 
+    /// A shard without replicas goes on writing under either durability.
+    func setDurability(_ isSync: Bool, through node: SimNode) {
+        guard node.isUp else { return }
+        var change = SettingsChange(\.durability, isSync ? .sync : .async)
+        change.set(\.withoutReplicas, to: .degrade)
+        propose(.configure(change), at: node)
+    }
+
     // MARK: Disks
 
     /// The process has its keys after some time. Until then it is no candidate in a failover.

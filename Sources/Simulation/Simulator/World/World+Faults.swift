@@ -84,6 +84,7 @@ extension World {
         case .setLease(let index, let milliseconds):
             configure(\.leaseLength, .milliseconds(milliseconds), through: nodes[index])
         case .setVoters(let index, let voters): configure(\.voters, voters, through: nodes[index])
+        case .setDurability(let index, let isSync): setDurability(isSync, through: nodes[index])
         case .meet(let first, let second): letMeet(nodes[first], nodes[second])
         case .gather(let index): letGather(nodes[index])
         case .handOver(let index): failOver(nodes[index], .graceful)
@@ -141,7 +142,7 @@ extension World {
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
             .stallData, .hangKeys, .interrupt, .setLease, .setVoters, .destroy, .request, .maintain,
-            .archive,
+            .archive, .setDurability,
             .loseShard, .object, .longCommand:
             break
         }

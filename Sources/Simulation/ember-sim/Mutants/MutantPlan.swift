@@ -102,6 +102,8 @@ enum MutantPlan {
         case .unwrittenAcknowledged: ["full-key-disks"]
         case .damageTakenForTornEnd, .damagedPrimaryLeads: ["damaged-keys"]
         case .staleReplicaPromoted, .loadingPrimaryGivenUp: ["late-primaries"]
+        case .flushingStopsEarly, .syncWithoutFlushes, .switchIgnoresEarlierWrites:
+            ["durability-switches"]
         case .completeFilesForgotten, .divergedWritesDropped: ["broken-copies", "failovers"]
         case .lastReplicaEvicted, .lostReplicaAwaited: ["dying-hosts"]
         case .departedWritesDropped: ["late-returns"]

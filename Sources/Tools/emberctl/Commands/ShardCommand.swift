@@ -10,7 +10,8 @@ struct ShardCommand: ParsableCommand {
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract:
-                "(beta) Shows the replication state and lag of a shard, as seen by its primary.")
+                "(beta) Shows the guarantee and replication lag of a shard, as seen by its primary."
+        )
 
         @Argument(help: "The shard, or one of its nodes.") var shard: String
         @OptionGroup var options: GlobalOptions
@@ -23,11 +24,13 @@ struct ShardCommand: ParsableCommand {
             try options.output.print(state) {
                 let topology = try client.topology()
                 var table = Table(
-                    ["REPLICA", "LINK", "IN SYNC", "BEHIND"], rightAligned: ["BEHIND"])
+                    ["REPLICA", "LINK", "IN SYNC", "PERSISTENCE", "BEHIND"],
+                    rightAligned: ["BEHIND"])
                 for replica in state.replicas {
                     table.add(plain: [
                         topology.name(ofNode: replica.node_id), replica.link,
                         shard.in_sync_replica_ids.contains(replica.node_id) ? "yes" : "no",
+                        replica.persistence ?? "unknown",
                         replica.lag_bytes.map { Format.bytes($0) } ?? "-",
                     ])
                 }
@@ -39,6 +42,8 @@ struct ShardCommand: ParsableCommand {
                 return Table.fields([
                     ("Id", "\(shard.id)"), served,
                     ("Primary", "\(topology.name(ofNode: state.primary_id))"),
+                    ("Persistence", "\(state.persistence ?? "unknown")"),
+                    ("Guarantee", "\(state.guarantee ?? "unknown")"),
                     ("Backlog", "\(Format.bytes(state.backlog_bytes)) of \(limit)"),
                 ]) + (state.replicas.isEmpty ? [] : [""] + table.lines)
             }

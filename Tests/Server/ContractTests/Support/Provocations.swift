@@ -93,6 +93,10 @@ struct Provocation {
         case .leaseRaised: cluster.apply(.automate(.adaptLease(.seconds(5))))
         case .noCredentials: break  // The stub is open from its start.
         case .clockSkew, .nodeImpaired, .nodeSlow, .linkCut: return (diagnose(code), false)
+        case .fsyncDisabled:
+            configure(SettingsChange(\.durability, .sync))
+            report(of: 1) { $0.syncPersistence = .everysec }
+            return (peer, false)
         case .mixedVersions: report(of: 1) { $0.release = "1.2.4" }
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
