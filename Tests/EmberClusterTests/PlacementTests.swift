@@ -17,6 +17,15 @@ struct PlacementTests {
         #expect(arrange(hosts: hosts, zones: mixed, replicas: 0) == (0..<6).map { [$0] })
     }
 
+    @Test func `the nodes that are left over are those of the most crowded zones and hosts`() {
+        let none = Array(repeating: "", count: 5)
+        #expect(arrange(hosts: none, zones: none, replicas: 2) == [[0, 1, 2]])
+        #expect(
+            arrange(hosts: ["a", "a", "b", "b", "c"], zones: none, replicas: 2) == [[0, 2, 4]])
+        #expect(
+            arrange(hosts: none, zones: ["a", "a", "a", "b", "c"], replicas: 2) == [[0, 3, 4]])
+    }
+
     @Test func `hosts stand in for zones, and each gets a primary`() {
         let hosts = ["a", "a", "b", "b", "c", "c"]
         let shards = arrange(hosts: hosts, zones: hosts.map { _ in "" }, replicas: 1)

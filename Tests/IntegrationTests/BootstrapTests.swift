@@ -39,12 +39,12 @@ extension RealProcesses {
                     try await Cluster.wait([node.client])
                 }
                 let clients = nodes.map(\.client)
-                let manifest = Cluster.manifest(clients).dropLast() + #","replicas_per_shard":1}"#
+                let manifest = Cluster.manifest(clients, replicas: 1)
                 let path = "/v1/cluster/bootstrap"
-                let plan = try await clients[0].send("POST", path + "?dry_run=true", "\(manifest)")
+                let plan = try await clients[0].send("POST", path + "?dry_run=true", manifest)
                 let zones = try plan.json["steps"].list.compactMap { $0["zone"].string }
                 #expect(zones == ["b", "a", "a", "b"], "\(plan.text)")
-                let done = try await clients[0].send("POST", path + "?wait=30s", "\(manifest)")
+                let done = try await clients[0].send("POST", path + "?wait=30s", manifest)
                 #expect(try done.json["state"].string == "succeeded", "\(done.text)")
                 try await Cluster.wait(clients, "--healthy")
                 let list = "/v1/cluster/findings"

@@ -2,7 +2,7 @@ import TestKit
 import Testing
 
 extension RealProcesses {
-    /// Durability `sync`: no acknowledged write is lost when a node dies.
+    /// With the default settings, no acknowledged write is lost when a node dies.
     @Suite struct Durability {
         /// Writes one key after the other, and remembers the acknowledged ones.
         private actor Writer {
@@ -32,10 +32,6 @@ extension RealProcesses {
         @Test func `no acknowledged write is lost, whoever is killed`() async throws {
             try await withShard { nodes in
                 let clients = nodes.map(\.client)
-                let reply = try await clients[1].send(
-                    "PATCH", "/v1/cluster/config", #"{"durability":"sync"}"#)
-                #expect(reply.status == 200, "\(reply.text)")
-                try await Cluster.wait(clients)
                 let writer = Writer()
                 let writing = Task { await writer.run(clients) }
                 // Without a replica in sync the primary refuses, so each write shows that there is

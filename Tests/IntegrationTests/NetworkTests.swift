@@ -74,7 +74,7 @@ extension RealProcesses {
 
         private func form(_ nodes: [HostedNode]) async throws {
             let listed = nodes.map { "\"\($0.address)\"" }.joined(separator: ",")
-            let body = #"{"addresses":[\#(listed)]}"#
+            let body = #"{"addresses":[\#(listed)],"replicas_per_shard":0}"#
             let job = try await nodes[0].send("POST", "/v1/cluster/bootstrap?wait=30s", body)
             #expect(job["state"].string == "succeeded", "\(job)")
             try await nodes[0].waitForCluster()

@@ -72,7 +72,8 @@ extension RealProcesses {
         @Test func `an expired certificate is critical, and a node still restarts`() async throws {
             try await withTLSNodes(3, showing: ca.issue("node")) { nodes in
                 let addresses = nodes.map(\.client.address).joined(separator: " ")
-                let created = try await emberctl(nodes[0], "cluster create \(addresses) --yes")
+                let created = try await emberctl(
+                    nodes[0], "cluster create \(addresses) --replicas-per-shard 0 --yes")
                 try #require(created.succeeded, "\(created)")
                 try await Cluster.wait(at: url(nodes[0]), ["--healthy", "--ca-file", ca.file])
                 let backup = ca.folder + "/backup"

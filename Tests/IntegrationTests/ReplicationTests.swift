@@ -35,11 +35,9 @@ extension RealProcesses {
         func `a burst waits for the replicas, and costs them no new copy`(
             durability: String
         ) async throws {
-            let options = ["--replication-backlog-size", "2mb"]
+            let options = ["--replication-backlog-size", "2mb", "--durability", durability]
             try await withShard(options: options) { nodes in
                 let client = nodes[0].client
-                let change = #"{"durability":"\#(durability)"}"#
-                #expect(try await client.send("PATCH", "/v1/cluster/config", change).status == 200)
                 let shard = try await Cluster.shard(of: client.id, seenFrom: client)
                 let before = try await client.get("/v1/shards/\(shard)/replication").json
                 let burst = "redis-benchmark -p \(client.port) -t set -d 1000000 -n 200 -c 1 -P 100"

@@ -14,11 +14,7 @@ extension RealProcesses {
 
         @Test(arguments: ["async", "sync"])
         func `it loses no write, and clients see redirects only`(durability: String) async throws {
-            try await withReplicas { nodes in
-                let settings = #"{"durability":"\#(durability)","sync_without_replicas":"degrade"}"#
-                let reply = try await nodes[0].client.send("PATCH", "/v1/cluster/config", settings)
-                #expect(reply.status == 200, "\(reply.text)")
-                try await Cluster.wait(nodes.map(\.client), "--healthy")
+            try await withReplicas(options: ["--durability", durability]) { nodes in
                 let ports = nodes.map(\.client.port)
                 let writers = (0..<3).map { ClusterWriter(number: $0, through: ports) }
                 // A primary that leads the log, the replica that takes over from it and hands back,

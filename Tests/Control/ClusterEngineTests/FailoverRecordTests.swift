@@ -16,7 +16,6 @@ extension FailoverTests {
 
     @Test func `a replica does not take over while an entry that drops it is uncommitted`() throws {
         let cluster = try ledByAnother(seed: 50)
-        cluster.expectChange(.configure(SettingsChange(\.durability, .sync)))
         cluster.run(for: .seconds(2))
         let shard = try #require(cluster.state(2)?.shards.first { !$0.replicas.isEmpty })
         for node in [0, 1, 3] { cluster.hangDisk(of: node, for: .milliseconds(150)) }

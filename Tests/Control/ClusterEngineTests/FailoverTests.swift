@@ -9,8 +9,12 @@ import WireCodec
 @Suite struct FailoverTests {
     /// Node 0 is the primary of the only shard with slots, and node 1 its replica. Nodes 2 and 3
     /// vote too.
-    func replicated(seed: UInt64, isInSync: Bool = true) throws -> VirtualCluster {
-        let cluster = VirtualCluster(nodes: 4, seed: seed)
+    func replicated(
+        seed: UInt64, isInSync: Bool = true, durability: ClusterSettings.Durability = .sync
+    ) throws -> VirtualCluster {
+        var settings = EngineSettings()
+        settings.durability = durability
+        let cluster = VirtualCluster(nodes: 4, seed: seed, settings: settings)
         for other in 1...3 { #expect(cluster.meet(0, other) != nil, "seed \(seed)") }
         let shard = try #require(cluster.state(0)?.nodes[cluster.node(0)]?.shard)
         cluster.expectChange(.assignSlots([SlotAssignment(shard: shard, slots: .all)]))
@@ -44,7 +48,7 @@ import WireCodec
 
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
     func `a dead primary is replaced when its lease is over`(seed: UInt64) throws {
-        let cluster = try replicated(seed: seed)
+        let cluster = try replicated(seed: seed, durability: .async)
         cluster.kill(0)
         expectHandover(to: 1, in: cluster, within: .seconds(6))
         let record = try #require(cluster.state(1)?.failovers.last)
@@ -63,7 +67,7 @@ import WireCodec
 
     @Test(arguments: 0...2, 1...4 as ClosedRange<UInt64>)
     func `nobody waits when a witness reports the death`(leader: Int, seed: UInt64) throws {
-        let cluster = try replicated(seed: seed)
+        let cluster = try replicated(seed: seed, durability: .async)
         let heir = cluster.node(leader)
         _ = cluster.answer(2, .transferLeadership(to: heir))
         #expect(cluster.run(for: .seconds(5)) { cluster.nodes[leader].engine?.isLeader == true })
@@ -146,16 +150,15 @@ import WireCodec
     }
 
     @Test func `what clients have heard of is lost in async only`() throws {
-        #expect(try lostBytes(in: try replicated(seed: 11)) == nil)
+        #expect(try lostBytes(in: try replicated(seed: 11, durability: .async)) == nil)
         let cluster = try replicated(seed: 12)
-        cluster.expectChange(.configure(SettingsChange(\.durability, .sync)))
         // The primary hears of the rule before it renews its lease.
         cluster.run(for: .seconds(1))
         #expect(try lostBytes(in: cluster) == 0)
     }
 
     @Test func `what the old primary had reported is known to be lost`() throws {
-        let cluster = try replicated(seed: 14)
+        let cluster = try replicated(seed: 14, durability: .async)
         _ = cluster.answer(2, .transferLeadership(to: cluster.node(2)))
         let whole = cluster.report(1)
         let position = try #require(whole.position)
@@ -284,7 +287,6 @@ import WireCodec
         throws
     {
         let cluster = try replicated(seed: 43)
-        cluster.expectChange(.configure(SettingsChange(\.durability, .sync)))
         cluster.run(for: .seconds(1))
         let replica = cluster.report(1)
         cluster.report = { $0 == 0 ? .empty : replica }

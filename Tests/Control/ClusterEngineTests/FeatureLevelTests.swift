@@ -42,6 +42,15 @@ extension FeatureLevel {
         #expect((0...1).allSatisfy { cluster.nodes[$0].disk.level == .next })
     }
 
+    @Test func `a cluster that is founded at level 7 has the settings of that release`() {
+        var settings = EngineSettings.brisk
+        settings.featureLevels = [.seventh]
+        let old = VirtualCluster.bootstrapped(1, seed: 1, settings: settings).state(0)?.settings
+        #expect(old?.durability == .async && old?.withoutReplicas == .refuse)
+        let new = VirtualCluster.bootstrapped(1, seed: 1).state(0)?.settings
+        #expect(new?.durability == .sync && new?.withoutReplicas == .auto)
+    }
+
     @Test func `members are upgraded one by one, rolled back, and then the level rises`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 2, settings: settings, old: [0, 1, 2])
         #expect(cluster.state(0)?.featureLevel == .oldest)

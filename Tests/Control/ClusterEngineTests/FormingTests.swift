@@ -122,7 +122,7 @@ import WireCodec
 
     @Test(arguments: [
         "different --founders", "different --replicas-per-shard", "without --founders",
-        "different --keyspace", "a --bootstrap-token-file",
+        "different --keyspace", "a --bootstrap-token-file", "different --durability",
     ])
     func `a founder with other settings is named`(fault: String) {
         let cluster = VirtualCluster(nodes: 2, seed: 3, settings: Self.settings(2))
@@ -131,6 +131,7 @@ import WireCodec
         case "different --founders": cluster.settings = Self.settings(3)
         case "different --replicas-per-shard": cluster.settings = Self.settings(2, replicas: 1)
         case "different --keyspace": cluster.settings.forming.keyspace = .databases
+        case "different --durability": cluster.settings.durability = .async
         case "without --founders": cluster.settings = .brisk
         default: break
         }
@@ -140,6 +141,29 @@ import WireCodec
         #expect(cluster.blocker(0)?.contains("7002") == true)
         #expect(cluster.blocker(0)?.contains(fault) == true, "\(cluster.trace)")
         #expect(cluster.state(0)?.isBlank == true && cluster.state(1)?.isBlank == true)
+    }
+
+    @Test(arguments: ClusterSettings.Durability.allCases)
+    func `founders use the durability that they agree on, and keep it`(
+        durability: ClusterSettings.Durability
+    ) {
+        let other: ClusterSettings.Durability = durability == .sync ? .async : .sync
+        var settings = Self.settings(3)
+        settings.durability = other
+        let cluster = VirtualCluster(nodes: 2, seed: 3, settings: settings)
+        cluster.run(for: .seconds(2))
+        #expect(cluster.state(0)?.settings.durability == other)
+        func restart(_ nodes: Range<Int>, with value: ClusterSettings.Durability) {
+            cluster.settings.durability = value
+            for node in nodes { cluster.kill(node) }
+            for node in nodes { cluster.start(node) }
+        }
+        restart(0..<2, with: durability)
+        _ = cluster.addNode()
+        #expect(cluster.runUntilAssigned(0..<3), "\(cluster.trace)")
+        restart(0..<3, with: other)
+        cluster.run(for: .seconds(5))
+        for node in 0..<3 { #expect(cluster.state(node)?.settings.durability == durability) }
     }
 
     @Test func `a founder finds itself under another name, but not under two`() {

@@ -31,6 +31,7 @@ extension Draw {
         status.isClosedByFile = bool()
         status.hasLeader = bool()
         if status.digest % 2 == 1 { status.keyspace = .databases }
+        if status.digest % 3 == 1 { status.durability = .async }
         status.promise = optional { $0.attempt() }
         return status
     }

@@ -64,9 +64,8 @@ final class TranscriptCluster {
     /// Makes shards of two.
     func form() async throws {
         let clients = nodes.map(\.client)
-        let manifest = Cluster.manifest(clients).dropLast() + #","replicas_per_shard":1}"#
-        let reply = try await clients[0].send(
-            "POST", "/v1/cluster/bootstrap?wait=60s", String(manifest))
+        let manifest = Cluster.manifest(clients, replicas: 1)
+        let reply = try await clients[0].send("POST", "/v1/cluster/bootstrap?wait=60s", manifest)
         guard reply.status == 200 else { throw TestFailure(reply.text) }
         try await emberctl("wait", "--healthy", at: nodes[0])
     }

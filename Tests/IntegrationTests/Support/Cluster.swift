@@ -2,20 +2,23 @@ import TestKit
 
 /// What several tests ask of a cluster.
 enum Cluster {
-    /// By default it has no spec, because most tests shape their cluster by hand.
-    static func manifest(_ clients: [NodeClient], hasSpec: Bool = false, keyspace: String? = nil)
-        -> String
-    {
+    /// By default it has no spec and no replicas, because most tests shape their cluster by hand.
+    static func manifest(
+        _ clients: [NodeClient], replicas: Int = 0, hasSpec: Bool = false, keyspace: String? = nil
+    ) -> String {
         let nodes = clients.map { "\"\($0.address)\"" }
-        var option = hasSpec ? "" : #","write_spec":false"#
+        var option = #","replicas_per_shard":\#(replicas)"#
+        if !hasSpec { option += #","write_spec":false"# }
         if let keyspace { option += #","keyspace":"\#(keyspace)""# }
         return #"{"addresses":[\#(nodes.joined(separator: ","))]\#(option)}"#
     }
 
-    /// Joins the nodes to the first and spreads the slots.
+    /// Joins the nodes to the first and spreads the slots. Each node is a primary, except in the
+    /// keyspace `databases`, where all others are replicas of the first.
     static func bootstrap(_ clients: [NodeClient], keyspace: String? = nil) async throws {
-        let reply = try await clients[0].send(
-            "POST", "/v1/cluster/bootstrap?wait=30s", manifest(clients, keyspace: keyspace))
+        let replicas = keyspace == "databases" ? clients.count - 1 : 0
+        let body = manifest(clients, replicas: replicas, keyspace: keyspace)
+        let reply = try await clients[0].send("POST", "/v1/cluster/bootstrap?wait=30s", body)
         guard try reply.json["state"].string == "succeeded" else {
             throw TestFailure("bootstrap: \(reply.status) \(reply.text)")
         }

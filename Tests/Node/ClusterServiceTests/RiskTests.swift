@@ -318,8 +318,11 @@ import Testing
         try await expectBlocked(by: .stopsWrites, service(ViewDraft(replicas: [2, 0])), sync)
         try await expectWarning("whenever a node is down", service(Self.six), sync)
         try await expectWarning(nil, service(ViewDraft(replicas: [2, 2])), sync)
+    }
+
+    @Test func `giving up sync needs an override`() async throws {
         let async = perform(.configure(SettingsChange(\.durability, .async)))
-        try await expectWarning("lose acknowledged writes", service(Self.six.synchronous), async)
+        try await expectBlocked(by: .losesKeys, service(Self.six.synchronous), async)
     }
 
     @Test func `a lease that may end during an election is a warning`() async throws {

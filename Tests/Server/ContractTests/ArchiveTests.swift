@@ -360,15 +360,16 @@ extension RunningAPI {
         }
     }
 
-    @Test func `saved settings that would refuse the writes refuse the restore`() async throws {
+    @Test func `a restore keeps the durability, whatever the backup has`() async throws {
         try await withArchive(after: { $0.apply(.configure(SettingsChange(\.durability, .sync))) })
         {
             api in
             try await api.expectRefusal("no_candidate", of: keep)
             api.cluster.apply(.configure(SettingsChange(\.durability, .async)))
             let body = keep.dropLast() + #","with":["settings"]}"#
-            try await api.expectRefusal("stops_writes", of: String(body))
-            #expect(try await api.send(.post("/v1/restores", keep)).status == 202)
+            let plan = try await api.send(.post("/v1/restores?dry_run", String(body)))
+            #expect(plan.blockers == [] && !plan.text.contains("configure"), "\(plan.text)")
+            #expect(try await api.send(.post("/v1/restores", String(body))).status == 202)
         }
     }
 

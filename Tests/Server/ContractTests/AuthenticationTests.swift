@@ -61,6 +61,30 @@ import Testing
         }
     }
 
+    @Test func `only an admin gives up sync, and never by omission`() async throws {
+        try await RunningAPI.run { api in
+            api.cluster.close()
+            let path = "/v1/cluster/config"
+            func settings() -> ClusterSettings { api.cluster.published.view.state.settings }
+            let status = try await api.status(.patch(path, Exchanges.sync), as: "operator")
+            #expect(status == 200)
+            let other = #"{"slow_latency_ms":50}"#
+            #expect(try await api.status(.put(path, other), as: "operator") == 200)
+            #expect(settings().durability == .sync && settings().withoutReplicas == .degrade)
+
+            let body = #"{"durability":"async"}"#
+            let forced = path + "?override=loses_keys"
+            for target in [path, path + "?dry_run", forced] {
+                #expect(try await api.status(.patch(target, body), as: "operator") == 403)
+                #expect(try await api.status(.put(target, body), as: "operator") == 403)
+            }
+            #expect(try await api.status(.patch(path, body), as: "admin") == 422)
+            #expect(settings().durability == .sync)
+            #expect(try await api.status(.patch(forced, body), as: "admin") == 200)
+            #expect(settings().durability == .async)
+        }
+    }
+
     @Test func `only admins manage credentials, back up, import and reach keys`() throws {
         let contract = try Contract.load()
         for operation in contract.operations {

@@ -89,7 +89,7 @@ struct PlanTests {
             let crowded = try await api.send(request([7_011, 7_013, 7_015, 7_017])).text
             #expect(crowded.contains("1 of the shards will have two members in the same zone"))
             #expect(crowded.contains("no zone has been reported by 127.0.0.1:7017"))
-            #expect(try await api.send(request([7_011, 7_012, 7_013])).status == 400)
+            #expect(try await api.send(request([7_011])).status == 400)
         }
     }
 

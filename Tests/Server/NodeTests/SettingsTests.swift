@@ -90,7 +90,7 @@ import Testing
 
     @Test(arguments: [
         ("--founders a,b,A:6379", "A:6379 is listed twice"),
-        ("--founders a,b,c --replicas-per-shard 1", "3 nodes cannot be divided into shards of 2"),
+        ("--founders a,b,c --replicas-per-shard 3", "3 nodes are too few for a shard of 4"),
         ("--replicas-per-shard 1", "requires --founders"),
         ("--keyspace databases", "requires --founders"),
         ("--founders a,b --keyspace databases --replicas-per-shard 2", "few for a shard of 3"),
@@ -105,11 +105,16 @@ import Testing
         #expect(problems.count == 1 && problems[0].contains(message), "\(problems)")
     }
 
-    @Test func `all other founders of databases are replicas, unless a number is given`() {
-        let words = ["--data-dir", "/tmp/d", "--founders", "a,b,c", "--keyspace", "databases"]
-        #expect(read(words).settings.engine.forming.replicasPerShard == 2)
-        let (settings, problems) = read(words + ["--replicas-per-shard", "1"])
-        #expect(problems == [] && settings.engine.forming.replicasPerShard == 1)
+    @Test(arguments: ["slots", "databases"], ["a", "a,b", "a,b,c,d,e"])
+    func `shards get two replicas if the founders allow it, unless a number is given`(
+        keyspace: String, founders: String
+    ) {
+        let words = ["--data-dir", "/tmp/d", "--founders", founders, "--keyspace", keyspace]
+        let expected: Int = ["a": 0, "a,b": 1][founders] ?? 2
+        #expect(read(words).problems == [])
+        #expect(read(words).settings.engine.forming.replicasPerShard == expected)
+        let (settings, problems) = read(words + ["--replicas-per-shard", "0"])
+        #expect(problems == [] && settings.engine.forming.replicasPerShard == 0)
     }
 
     @Test func `a zone is one word`() {

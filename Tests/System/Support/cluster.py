@@ -85,6 +85,7 @@ class Cluster(Group):
     Most tests shape their cluster by hand, so only with `has_spec` the bootstrap writes its spec.
     The `keyspace` "databases" has one shard; the nodes of further `shards` are spares.
     With `has_sentinels`, each node has a Sentinel port.
+    Without `durability`, the cluster has the default of its nodes, which is normally "sync".
     """
 
     host_kind = Host
@@ -107,7 +108,8 @@ class Cluster(Group):
         if not self.is_formed:
             return
         self.bootstrap()
-        if self.durability:
+        # Older releases found "async" clusters, and so do nodes without persistence.
+        if self.durability == "sync" and self.get("/v1/cluster")["durability"] != "sync":
             self.configure(durability=self.durability, sync_without_replicas="degrade")
         self.await_health(120)
 
@@ -125,6 +127,8 @@ class Cluster(Group):
                     "replicas_per_shard": self.replicas_per_shard}
         if self.keyspace != "slots":
             manifest["keyspace"] = self.keyspace
+        if self.durability == "async":
+            manifest["durability"] = "async"
         if not self.has_spec:
             manifest["write_spec"] = False
         self.operate("/v1/cluster/bootstrap", manifest)

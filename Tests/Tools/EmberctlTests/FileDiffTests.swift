@@ -75,7 +75,7 @@ struct FileDiffTests {
             """, prunes: true)
         #expect(
             lines(diff) == [
-                "change the settings", "  durability: sync -> async",
+                "change the settings",
                 #"  parameters.maxmemory: "100" -> null"#, "delete the library queue",
                 "change the user shop", "  role: admin -> none", "change the spec",
                 #"  modes.load: "off" -> advise"#, "  shards: 3 -> null",

@@ -38,6 +38,7 @@ enum Exchanges {
     static let job = JobID(high: 0x0199_A2C4_7D10_7C3E, low: 0x9B52_1F0C_6B0D_5E11)
     /// Of the automatic failover that some exchanges record.
     static let failover = JobID(high: UInt64(StubCluster.created) << 16 | 0x7000, low: 1 << 63 | 8)
+    static let raise = #"{"level":8,"durability":"async"}"#
     static let joinBody = #"{"address":"127.0.0.1:7005"}"#
     static let manifest =
         #"{"addresses":["127.0.0.1:7001","127.0.0.1:7002@17002"]}"#
@@ -366,11 +367,9 @@ enum Exchanges {
         Exchange("getNode", 304, .get("/v1/nodes/\(node)", ["If-None-Match": "*"])),
         Exchange("getNode", 404, .get("/v1/nodes/\(unknown)")),
         Exchange("getFeatureLevel", 200, .get("/v1/cluster/feature_level")),
-        Exchange("setFeatureLevel", 200, .put("/v1/cluster/feature_level", #"{"level":8}"#)),
-        Exchange(
-            "setFeatureLevel", 200,
-            .put("/v1/cluster/feature_level?dry_run=true", #"{"level":8}"#)),
-        Exchange("setFeatureLevel", 422, .put("/v1/cluster/feature_level", #"{"level":8}"#)) {
+        Exchange("setFeatureLevel", 200, .put("/v1/cluster/feature_level", raise)),
+        Exchange("setFeatureLevel", 200, .put("/v1/cluster/feature_level?dry_run=true", raise)),
+        Exchange("setFeatureLevel", 422, .put("/v1/cluster/feature_level", raise)) {
             $0.follow { $0.refusal = .blocked([]) }
         },
         Exchange("getConfig", 200, .get("/v1/cluster/config")),
