@@ -297,6 +297,8 @@ package struct ClusterEngine: Sendable {
             runUntilIdle(at: now)
             outbox.routes.endTurn(heartbeat: settings.raft.heartbeatInterval, at: now)
             watchLapse(at: now)
+            // The periodic tasks extend the contact, but its return must not wait for them.
+            if guide.contact.deadline <= now { watchContact(at: now) }
             measureHealth(at: now)
             holder.delays.history.expectTurn(by: max(nextDeadline, now))
         }
@@ -323,6 +325,7 @@ package struct ClusterEngine: Sendable {
         watchDisk(at: now)
         watchThreads(at: now)
         watchLease(until: leaseDeadline, at: now)
+        watchContact(at: now)
         holder.delays.forget(at: now)
         measureLinks(at: now)
         reportHealth(at: now)

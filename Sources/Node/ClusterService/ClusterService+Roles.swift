@@ -86,6 +86,9 @@ extension ClusterService {
         else { return .no("the node is not a replica") }
         guard view.state.seal == nil else { return .no("the node is joining another cluster") }
         if let stall = threadStall { return .no(stall) }
+        guard !published.serving.refusesCopyReads(at: now()) else {
+            return .no("the replica has lost contact with the cluster, and refuses reads")
+        }
         // Just after a change of roles, the status is still about the former primary.
         guard let status = replicas.status, status.shard == shard.id,
             let primary = status.primary, primary.node == shard.primary, primary.link != .connecting

@@ -2,6 +2,7 @@
 // `/metrics` has the same checks.
 
 import ClusterEngine
+import DataPath
 import EmberCluster
 import RaftConsensus
 
@@ -57,7 +58,7 @@ package struct ReadinessCheck: Sendable {
                 isLoading: service.published.isLoading,
                 isDamaged: service.persistence?.isDamaged == true),
             threads(service),
-            lease(view, isHeld: service.holdsLease), inSync(view, service.replicas.status),
+            lease(view, isHeld: service.holdsLease), inSync(view, service),
             notSealed(view), formed(view), takesWrites(service.writeRefusal),
             disk(view, at: service.now()),
         ]
@@ -155,15 +156,18 @@ package struct ReadinessCheck: Sendable {
 
     /// Fails for a replica that is not in sync, because it could not take over. A rolling restart
     /// must wait for this check before it stops the next node.
-    private static func inSync(
-        _ view: ClusterView, _ status: ReplicationStatus?
-    ) -> ReadinessCheck {
+    private static func inSync(_ view: ClusterView, _ service: ClusterService) -> ReadinessCheck {
         guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }),
             shard.primary != view.selfID
         else { return ReadinessCheck(.inSync, true, "the node is not a replica") }
+        // The in-sync set that this node knows may be outdated.
+        if service.published.serving.hasLostContact(at: service.now()) {
+            return ReadinessCheck(.inSync, false, "the replica has lost contact with the cluster")
+        }
         if shard.inSync.contains(InSyncMember(node: view.selfID, boot: view.boot)) {
             return ReadinessCheck(.inSync, true, "the replica is in sync with its primary")
         }
+        let status = service.replicas.status
         let primary = "its primary \(shard.primary.short)"
         if status?.primary?.link == .connected, view.state.isLeftOutOfSync(view.selfID),
             let cause = view.state.impairments[view.selfID]?.cause

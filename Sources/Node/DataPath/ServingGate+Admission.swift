@@ -142,6 +142,7 @@ extension ServingGate {
         // A standalone replica needs no `READONLY`.
         let readsCopy =
             (request.readsCopies || hasDatabases) && !request.isWrite && mayReadCopy(of: slot)
+        if readsCopy, refusesCopyReads { return .refuse(cutOff) }
         if let open = routing.openRoute(slot), open.role == .replica ? readsCopy : mayRead {
             return .openSlot(open, isDiskFull: false)
         }
@@ -170,7 +171,9 @@ extension ServingGate {
             return request.hasScripts && mustWait ? .wait(.service) : .serveWithoutLease
         }
         // As in Redis, a replica answers `SCAN` and similar commands without `READONLY`.
-        if !request.isWrite, routing.isReplica, !routing.isSealed { return .readCopy }
+        if !request.isWrite, routing.isReplica, !routing.isSealed {
+            return refusesCopyReads ? .refuse(cutOff) : .readCopy
+        }
         if !request.isWrite, mayReadWhenDown { return .serveWithoutLease }
         if mustWait { return .wait(.service) }
         return .refuse(request.isWrite && routing.isReplica && !isLoading ? .readOnly : outage)
@@ -201,6 +204,8 @@ extension ServingGate {
         hasDatabases ? .loading : routing.slot.map(refusal(of:)) ?? outage
     }
 
+    private var cutOff: Refusal { isLoading ? .loading : .cutOff(hasDatabases ? .databases : .slots) }
+
     private var outage: Refusal { isLoading ? .loading : hasDatabases ? .notPrimary : .down }
 }
 
@@ -228,6 +233,8 @@ package enum Refusal: Hashable, Sendable {
     case readOnly
     /// This node is a spare, or a primary without a lease, in a cluster with numbered databases.
     case notPrimary
+    /// This node is a replica that has lost contact with the cluster, so its data may be old.
+    case cutOff(KeyspaceKind)
     case diskFull
     /// An operation has closed the slot to clients.
     case closed(by: JobID, SlotClosure.Mode, KeyspaceKind)
@@ -246,6 +253,14 @@ extension ReplyWriter {
         // The code `READONLY` makes Sentinel clients reconnect and find the primary.
         case .notPrimary:
             error("READONLY This node is not an active primary; connect to the primary.")
+        // Clients know these two codes, with which Redis refuses stale reads in each mode.
+        case .cutOff(let keyspace):
+            let code = keyspace == .databases ? "MASTERDOWN" : "CLUSTERDOWN"
+            error(
+                text: """
+                    \(code) This replica has lost contact with the cluster, so its data may be \
+                    stale; read from another node.
+                    """)
         case .diskFull: refuseForFullDisk()
         case .closed(let job, let mode, let keyspace):
             error(text: Refusal.line(closedBy: job, mode, keyspace))

@@ -42,6 +42,8 @@ package struct ServingGate {
     /// Whether `cluster-allow-reads-when-down` is set, so that a primary serves reads without a
     /// lease.
     private(set) var readsWhenDown = false
+    /// Whether this node, as a replica, refuses reads because it has lost contact with the cluster.
+    private(set) var refusesCopyReads = false
     /// Whether this node may serve reads of the slots it owns.
     package private(set) var mayRead = false
     /// Whether this node may serve the slots it owns.
@@ -118,6 +120,7 @@ package struct ServingGate {
         writeByteLimit = disk.requestByteLimit
         isLoading = serving.effects.isLoading
         readsWhenDown = serving.allowsReadsWhenDown
+        refusesCopyReads = serving.refusesCopyReads(at: refreshedAt)
         mayRead = holdsLease && !isHeldBack
         mayServe = mayRead && (!disk.refusesWrites || disk.admitsDeletions)
         isThrottled = mayServe && (serving.effects.isThrottled || disk.delaysWrites)

@@ -116,6 +116,7 @@ extension ClusterEngine {
     mutating func noteCommitted(through index: LogIndex) {
         recovery.noteCommitted(through: index)
         guide.isolation.noteCommitted(through: index)
+        guide.contact.noteCommitted(through: index)
     }
 
     /// Whether clients of this node wait for the log to decide the primary of its shard, or the

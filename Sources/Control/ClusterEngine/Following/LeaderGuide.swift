@@ -10,6 +10,9 @@ struct LeaderGuide: Sendable {
         let leader: RaftID
         let term: Term
         fileprivate(set) var confirmedAt: Instant
+
+        /// Whether the leader's address has failed since the last confirmation.
+        var isDoubted: Bool { confirmedAt == .zero }
     }
 
     private(set) var hint: Hint?
@@ -25,6 +28,7 @@ struct LeaderGuide: Sendable {
     /// the log, and when that announcement expires.
     private(set) var announcement: (impairments: OrderedTable<Impairment>, end: Instant)?
     var isolation = IsolationWatch()
+    var contact = ContactWatch()
 
     /// Another node names the leader.
     ///

@@ -20,6 +20,7 @@ extension ClusterEngine {
             view.preview = preview
         }
         view.wallMilliseconds = clock.lastWallTime
+        view.contactDeadline = guide.contact.deadline
         if showsApplied { stateMachine.viewWasMade() }
         view.history = stateMachine.history
         return view

@@ -25,6 +25,9 @@ package struct ClusterView: Sendable {
     /// The wall-clock time in milliseconds since 1970. It was read at most a few hundred
     /// milliseconds before the view was made.
     package var wallMilliseconds: Int64 = 0
+    /// Until when this node counts as in contact with its cluster, on the lease clock. A replica
+    /// refuses reads afterwards.
+    package var contactDeadline = Instant.distantFuture
     /// The latest events of the log, up to ``state``. Nil on a node that keeps none.
     package var history: EventHistory?
     /// After a restart: the last state on this node's disk, until the log is applied again. See

@@ -31,6 +31,8 @@ package final class ServingState: Sendable {
     private let leaseEnd = Atomic<Int64>(0)
     private let waitEnd = Atomic<Int64>(0)
     private let lastLeaseEnd = Atomic<Int64>(0)
+    /// ``ClusterView/contactDeadline``, in nanoseconds.
+    private let contactEnd: Atomic<Int64>
     private let heldBack = Atomic<Bool>(false)
     private let hasClosures = Atomic<Bool>(false)
     private let readsWhenDown = Atomic<Bool>(false)
@@ -52,6 +54,7 @@ package final class ServingState: Sendable {
         readers = TopologyReaders(view.topologyVersion, generation: 1)
         routingState = Mutex(RoutingSnapshot(view, number: 1))
         functionState = Mutex(FunctionIndex(view))
+        contactEnd = Atomic(view.contactDeadline.nanoseconds)
         hasClosures.store(!view.state.closures.isEmpty, ordering: .relaxed)
     }
 
@@ -70,6 +73,7 @@ package final class ServingState: Sendable {
 
     /// Publishes the functions and the routing of `view` if they differ from those of `previous`.
     package func follow(_ view: ClusterView, after previous: ClusterView) {
+        contactEnd.store(view.contactDeadline.nanoseconds, ordering: .relaxed)
         let isOtherPreview = previous.preview?.revision != view.preview?.revision
         let isOtherTopology =
             isOtherPreview || previous.topologyVersion != view.topologyVersion
@@ -196,6 +200,17 @@ package final class ServingState: Sendable {
         leaseEnd.store(deadline.nanoseconds, ordering: .releasing)
     }
 
+    /// Whether this node has heard of no leader for too long, or of none since it started (see
+    /// "A replica reads only while it has contact" in ClusterEngine/DESIGN.md).
+    package func hasLostContact(at now: Instant) -> Bool {
+        contactEnd.load(ordering: .relaxed) <= now.nanoseconds
+    }
+
+    /// Whether this node, if it is a replica, refuses reads because it has lost contact.
+    package func refusesCopyReads(at now: Instant) -> Bool {
+        hasLostContact(at: now) && !allowsReadsWhenDown
+    }
+
     // MARK: Settings
 
     /// Whether this node serves nothing because full coverage is required, and some slots of other
@@ -206,7 +221,7 @@ package final class ServingState: Sendable {
     }
 
     /// `cluster-allow-reads-when-down` of this node: if true, a primary answers reads also without
-    /// a lease, and the data may be old (see "Leases" in ClusterEngine/DESIGN.md). Off by default.
+    /// a lease, and a replica without contact with the cluster. The data may then be old (see "Leases" in ClusterEngine/DESIGN.md). Off by default.
     package var allowsReadsWhenDown: Bool {
         get { readsWhenDown.load(ordering: .relaxed) }
         set { readsWhenDown.store(newValue, ordering: .relaxed) }
