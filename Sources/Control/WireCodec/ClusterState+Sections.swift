@@ -38,6 +38,7 @@
 //                 all are empty. Build 5dd1be41 ends it after the cut links.
 //   32 planner    planner memory; missing when it is empty
 //   33 key origins missing before the first key
+//   36 losses     missing without unclean restarts and pending switches to `sync`
 //   40 closures   list; missing when no slot is closed
 //   47 timeline    missing before the first recovery of a quorum
 //   48 copies     list, for imports and exports; missing when there are none
@@ -68,6 +69,7 @@ private enum Section {
     static let health: UInt8 = 31
     static let planner: UInt8 = 32
     static let keyOrigins: UInt8 = 33
+    static let losses: UInt8 = 36
     static let timeline: UInt8 = 47
     static let closures: UInt8 = 40
 }
@@ -155,6 +157,9 @@ extension ClusterState {
         }
         if automation.keyOrigins != KeyOrigins() {
             sections.add(Section.keyOrigins) { $0.value(automation.keyOrigins) }
+        }
+        if automation.losses != LossRecords() {
+            sections.add(Section.losses) { $0.value(automation.losses) }
         }
         sections.add(Section.closures, table: closures)
         if timeline != .original { sections.add(Section.timeline) { $0.value(timeline) } }
@@ -331,6 +336,7 @@ extension WireReader {
                 state.automation.memory = try record("planner memory")
             case Section.keyOrigins:
                 state.automation.keyOrigins = try record("key origins")
+            case Section.losses: state.automation.losses = try record("loss records")
             case Section.closures:
                 state.closures = try tableSection("closures", limit: HashSlot.count)
             case Section.timeline:

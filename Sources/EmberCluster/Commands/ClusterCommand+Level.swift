@@ -7,6 +7,7 @@ extension ClusterCommand {
         case .configure(let change): change.level
         case .createJob(let job): job.kind.request.level
         case .updateJob(_, let update): update.content.level
+        case .automate(.reportUncleanRestart), .automate(.confirmSwitch): .eighth
         // These two entries set the level, so a log must accept them before it has that level.
         case .found, .raiseLevel: .oldest
         case .updateNode, .removeNode, .assignSlots, .unassignSlots, .releaseSlots,

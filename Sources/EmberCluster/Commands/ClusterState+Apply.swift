@@ -14,9 +14,11 @@ extension ClusterState {
         proposals.sweep(at: index)
         let owners = archive.isOn ? (generations, openSlots) : nil
         let wasSuspended = archive.isOn && !archivesStreams
+        let recordedSwitches = recordsSwitches
         defer {
             if let owners, archive.isOn { noteTenures(after: owners, index) }
             if wasSuspended, archivesStreams { noteResumption(index) }
+            if recordsSwitches != recordedSwitches { resetSwitches(at: index) }
             dropOutdatedObservations()
         }
         guard let stamp = command.stamp else {

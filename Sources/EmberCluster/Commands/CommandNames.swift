@@ -44,6 +44,8 @@ extension ClusterCommand {
         case .automate(.noteFailures): "record_failures"
         case .automate(.adaptLease): "adapt_lease"
         case .automate(.reportKeys): "report_keys"
+        case .automate(.reportUncleanRestart): "report_unclean_restart"
+        case .automate(.confirmSwitch): "confirm_sync"
         case .automate(.skip): "skip_failover"
         case .automate(.acknowledge): "acknowledge_failover"
         case .automate(.specify(let spec)): spec == nil ? "delete_spec" : "set_spec"

@@ -158,6 +158,7 @@ public struct AutomationState: Hashable, Sendable {
     /// The schedules of backups, and the progress of the archive.
     package var archive = ArchiveState()
     package var keyOrigins = KeyOrigins()
+    package var losses = LossRecords()
     /// The storage of ``ClusterState/timeline``, which changes when a lost quorum is recovered.
     var timeline = Timeline.original
     /// The storage of ``ClusterState/closures``: the slots that operations have closed to clients.

@@ -137,6 +137,11 @@ public enum AutomationChange: Hashable, Sendable {
     /// A primary reports that its shard has got its first keys, or that it has started without the
     /// keys that the shard had.
     case reportKeys(KeyOriginReport)
+    /// A primary without replicas reports that its restart may have lost writes.
+    case reportUncleanRestart(UncleanRestart)
+    /// A primary confirms that all members which may be in sync have the writes from before the
+    /// switch to `sync`.
+    case confirmSwitch(SyncSwitch, primarySince: Revision)
 }
 
 extension ClusterState {
@@ -156,6 +161,8 @@ extension ClusterState {
             noteFailures(of: nodes, stopped: stopped, at: time, index)
         case .adaptLease(let length): adaptLease(to: length, index)
         case .reportKeys(let report): return note(report, index)
+        case .reportUncleanRestart(let restart): return note(restart, index)
+        case .confirmSwitch(let confirmed, let since): return confirm(confirmed, by: since)
         case .skip(var skipped):
             guard let shard = shards[skipped.shard] else {
                 return .refused(.unknownShard(skipped.shard))

@@ -44,6 +44,11 @@ package struct Departure: Hashable, Sendable {
         return since == history.since ? end : nil
     }
 
+    /// See ``ClusterState/acknowledgedEnds(in:)``.
+    package func acknowledgedEnds(in shard: ShardID) -> [StreamPosition] {
+        state.acknowledgedEnds(in: shard)
+    }
+
     /// The ``Shard/primarySince`` of the shard's last primary; nil if it is unknown. A shard that
     /// has given all its slots away may be gone, and then only its failover records are left.
     private func lastPrimarySince(after history: History) -> Revision? {

@@ -109,6 +109,7 @@ extension ClusterEngine {
     /// does not prove that, because the primary may not have applied it yet.
     private func isSynchronous(_ shard: Shard) -> Bool {
         guard state.settings.durability == .sync else { return false }
+        if state.hasConfirmedSync(in: shard.id) { return true }
         guard let report = granter.report(of: shard.id) else { return true }
         return report.applied >= state.settings.revision
     }

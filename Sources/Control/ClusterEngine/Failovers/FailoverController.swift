@@ -370,6 +370,7 @@ struct FailoverController: Sendable {
                 shard: shard, mode: attempt.mode, named: attempt.named, answers: attempt.answers,
                 hasReturned: hasReturned, isLate: isLate, isSynchronous: view.isSynchronous,
                 isSyncOrdered: view.isSyncOrdered,
+                isSwitching: view.state?.pendingSwitch(of: shard.id) != nil,
                 isRequested: attempt.cause == .requested, hasHandedOver: fence == .released,
                 fork: view.fork, nodes: view.nodes,
                 ranks: view.state?.successorRanks(in: shard) ?? [:],

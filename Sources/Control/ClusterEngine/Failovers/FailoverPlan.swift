@@ -40,6 +40,9 @@ struct FailoverPlan: Equatable, Sendable {
         /// Whether the settings demand `sync` durability. This can be true while ``isSynchronous``
         /// is false, if the last primary had not applied the setting.
         var isSyncOrdered = false
+        /// Whether the in-sync members may lack writes that were acknowledged before the switch to
+        /// `sync`.
+        var isSwitching = false
         /// Whether an operator wants another primary now.
         var isRequested = false
         /// Whether the primary has stopped by itself and reported how far its data goes.
@@ -157,7 +160,7 @@ struct FailoverPlan: Equatable, Sendable {
         // If any eligible member has all acknowledged writes, so does the successor, because it has
         // the most data among them.
         let isPromiseKept = judged.contains { $0.isFit && situation.hasAll($0.answer) }
-        if situation.isSynchronous, best.isFit, isPromiseKept { return 0 }
+        if situation.isSynchronous, !situation.isSwitching, best.isFit, isPromiseKept { return 0 }
         guard let report = best.answer?.report, report.isComplete, let position = report.position,
             position.history == situation.shard.primarySince,
             let end = situation.end(notBefore: position), end.history == position.history

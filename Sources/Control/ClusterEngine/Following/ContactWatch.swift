@@ -1,4 +1,4 @@
-@_spi(Mutants) import EmberCluster
+import EmberCluster
 import RaftConsensus
 
 /// Decides until when a replica may serve reads (see "A replica reads only while it has contact" in
@@ -31,7 +31,6 @@ struct ContactWatch: Sendable {
         if let heard, now < deadline || applied >= heardCommit {
             heardAt = max(heardAt ?? heard, heard)
         }
-        if Mutant.cutOffReplicaReads.isPlanted, heardAt != nil { heardAt = now }
         deadline = heardAt?.advanced(by: max(limit, Self.limitMin)) ?? .zero
     }
 }

@@ -12,7 +12,8 @@ package import EmberCluster
 //                    u8 cause, 1 if acknowledged
 // Outage             shard, varint primary since, u8 kind, signed varint time
 // AutomationChange   u8 kind: 0 pause, 1 resume, 2 skip, 3 acknowledge, 4 report, 5 specify,
-//                    6 diagnose, 7 note failures, 8 adapt lease, 9 report keys; then its subject
+//                    6 diagnose, 7 note failures, 8 adapt lease, 9 report keys,
+//                    20 report unclean restart, 21 confirm switch; then its subject
 //
 // Build 5dd1be41 writes the sentinel ports without the flag of an optional, and no client address.
 // Its diagnoses lack the client problems, and its failures the stopped nodes.
@@ -151,6 +152,10 @@ extension AutomationChange: WireCodable {
             writer.uint8(8)
             writer.leaseLength(length)
         case .reportKeys(let report): writer.kind(9, report)
+        case .reportUncleanRestart(let restart): writer.kind(20, restart)
+        case .confirmSwitch(let confirmed, let since):
+            writer.kind(21, varint: since)
+            writer.value(confirmed)
         }
     }
 
@@ -177,6 +182,10 @@ extension AutomationChange: WireCodable {
                 at: try reader.signedVarint("time"))
         case 8: self = .adaptLease(try reader.leaseLength())
         case 9: self = .reportKeys(try reader.value())
+        case 20: self = .reportUncleanRestart(try reader.value())
+        case 21:
+            let since = try reader.counter("primary since")
+            self = .confirmSwitch(try reader.value(), primarySince: since)
         case let kind: throw reader.error("automation change", .unknownKind(UInt64(kind)))
         }
     }

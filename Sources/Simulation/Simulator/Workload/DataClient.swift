@@ -146,7 +146,7 @@ extension World {
             }
             let usual: [Substring] = [
                 "-MOVED", "-CLUSTERDOWN", "-LOADING", "-NOREPLICAS", "-MISCONF", "-NOGROUP",
-                "-BUSYGROUP", "-READONLY",
+                "-BUSYGROUP", "-READONLY", "-MASTERDOWN",
             ]
             // A transaction is discarded when one of its commands is refused.
             let isRefused = words[0] == "-EXECABORT" && words.contains("NOREPLICAS")
