@@ -204,7 +204,9 @@ extension ServingGate {
         hasDatabases ? .loading : routing.slot.map(refusal(of:)) ?? outage
     }
 
-    private var cutOff: Refusal { isLoading ? .loading : .cutOff(hasDatabases ? .databases : .slots) }
+    private var cutOff: Refusal {
+        isLoading ? .loading : .cutOff(hasDatabases ? .databases : .slots)
+    }
 
     private var outage: Refusal { isLoading ? .loading : hasDatabases ? .notPrimary : .down }
 }

@@ -221,7 +221,8 @@ package final class ServingState: Sendable {
     }
 
     /// `cluster-allow-reads-when-down` of this node: if true, a primary answers reads also without
-    /// a lease, and a replica without contact with the cluster. The data may then be old (see "Leases" in ClusterEngine/DESIGN.md). Off by default.
+    /// a lease, and a replica without contact with the cluster. The data may then be old (see
+    /// "Leases" in ClusterEngine/DESIGN.md). Off by default.
     package var allowsReadsWhenDown: Bool {
         get { readsWhenDown.load(ordering: .relaxed) }
         set { readsWhenDown.store(newValue, ordering: .relaxed) }
