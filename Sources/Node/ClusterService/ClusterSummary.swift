@@ -45,6 +45,8 @@ package struct ClusterSummary: Hashable, Sendable {
     /// Shards with slots and replicas whose members are all on one host. Empty if the cluster has
     /// no other host.
     package let shardsOnOneHost: [ShardID]
+    /// The zone or host that has half of the votes without need; nil if there is none.
+    package let voterConcentration: VoterConcentration?
     /// The live members for each `host:port` that more than one of them announces to clients.
     package let sharedClientAddresses: [String: [NodeID]]
     /// Shards that serve slots and refuse writes.
@@ -86,6 +88,7 @@ package struct ClusterSummary: Hashable, Sendable {
         wantedReplicaCount = impact.wantedReplicaCount
         shardsLackingReplicas = impact.shardsLackingReplicas
         shardsOnOneHost = impact.shardsOnOneHost
+        voterConcentration = view.voterConcentration
         sharedClientAddresses = view.sharedClientAddresses
         replicaCount = view.state.shards.reduce(0) { $0 + $1.replicas.count }
         replicasBehind = view.state.shards.flatMap { shard in
@@ -101,7 +104,7 @@ package struct ClusterSummary: Hashable, Sendable {
             || view.condition.notFormed != nil || !view.state.waitingNewcomers.isEmpty
             || !view.state.cutLinks.isEmpty || !shardsOnOneHost.isEmpty
             || !view.state.clientProblems.isEmpty || !view.state.closures.isEmpty
-            || !sharedClientAddresses.isEmpty
+            || !sharedClientAddresses.isEmpty || voterConcentration != nil
         {
             health = .degraded
         } else {

@@ -375,6 +375,7 @@ package struct Scenario: Sendable {
         Scenario("second-faults", "a fault follows one that has passed or was planned") {
             .secondFault(&$0)
         },
+        Scenario("dying-hosts", "a primary loses touch with its only replica") { .dyingHost(&$0) },
         Scenario("long-commands", "a primary computes for seconds, and is stuck later") {
             .longCommand(&$0)
         },

@@ -273,6 +273,53 @@ import Testing
         }
     }
 
+    private func concentration(
+        of current: RaftConfiguration, _ nodes: [VoterPlan.Candidate]
+    ) -> VoterConcentration? {
+        VoterConcentration(voters: nodes.filter { current.isVoter($0.id) }, pool: nodes)
+    }
+
+    @Test func `a host with most votes loses some, without the usual wait`() {
+        var all = nodes(8)
+        for index in all.indices {
+            all[index].host = ["a", "a", "a", "b", "b", "b", "c", "c"][index]
+            all[index].aliveFor = .seconds(1)
+        }
+        let start = configuration([1, 2, 3, 4, 5])
+        #expect(concentration(of: start, all)?.domain.host == "a")
+        #expect(concentration(of: start, all)?.voteCount == 3)
+        #expect(converged(start, all).voters.map(\.rawValue) == [1, 2, 4, 5, 7])
+    }
+
+    @Test func `votes are not concentrated if no better spread exists, or an operator wants them`()
+    {
+        let current = configuration([1, 2, 3, 4, 5])
+        #expect(concentration(of: current, nodes(8)) == nil)
+        #expect(concentration(of: current, nodes(8, zones: ["a", "b"])) == nil)
+        var all = nodes(8)
+        for index in all.indices { all[index].host = index < 3 ? "a" : "\(index)" }
+        #expect(concentration(of: current, all) != nil)
+        for index in 0..<3 { all[index].preference = .prefer }
+        #expect(concentration(of: current, all) == nil)
+    }
+
+    @Test func `the plan ends every concentration of votes`() {
+        var random = SplitMix64(seed: 4)
+        var concentratedCount = 0
+        for _ in 0..<300 {
+            var all = nodes(.random(in: 5...12, using: &random))
+            let zones = ["", "a", "b", "c"].prefix(.random(in: 1...4, using: &random))
+            for index in all.indices {
+                all[index].zone = zones.randomElement(using: &random) ?? ""
+                all[index].host = "\(Int.random(in: 0..<3, using: &random))"
+            }
+            let start = configuration([1, 2, 3, 4, 5])
+            if concentration(of: start, all) != nil { concentratedCount += 1 }
+            #expect(concentration(of: converged(start, all), all) == nil, "\(all)")
+        }
+        #expect(concentratedCount > 50)
+    }
+
     @Test func `the plan comes to rest for any mix of zones, shards and roles`() {
         var random = SplitMix64(seed: 18)
         for _ in 0..<1_000 {

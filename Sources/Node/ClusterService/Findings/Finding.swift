@@ -75,6 +75,9 @@ package struct Finding: Hashable, Sendable {
         case maintenanceExpired = "maintenance_expired"
         /// If one more voter fails, the cluster loses its quorum and has no leader.
         case lowFailureTolerance = "low_failure_tolerance"
+        /// One zone or host has half of the Raft votes or more, although the nodes allow a better
+        /// spread. The leader normally moves the votes within seconds.
+        case votersConcentrated = "voters_concentrated"
         /// A shard has fewer replicas than the spec requires. Without a spec, the shard is compared
         /// with the number of replicas that most shards with slots have.
         case replicasMissing = "replicas_missing"
@@ -221,7 +224,7 @@ package struct Finding: Hashable, Sendable {
                 .critical
             case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .nodeImpaired, .specBlocked,
-                .stepsAdvised, .nodeMissing, .linkCut, .copiesOnOneHost,
+                .stepsAdvised, .nodeMissing, .linkCut, .copiesOnOneHost, .votersConcentrated,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
                 .clockSkew, .leaseTooShort, .leaseAtRisk, .leaseRaised, .domainDown,

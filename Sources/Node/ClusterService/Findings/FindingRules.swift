@@ -88,6 +88,7 @@ package struct FindingRules: Sendable {
         case .underMaintenance: underMaintenance
         case .maintenanceExpired: maintenancesExpired
         case .lowFailureTolerance: lowFailureTolerance
+        case .votersConcentrated: votersConcentrated
         case .replicasMissing: replicasMissing
         case .noPromotableReplica: noPromotableReplica
         case .replicaBehind: summary.replicasBehind.compactMap(replicaBehind)

@@ -275,9 +275,9 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     /// (`slots_dead`), closed to all commands by an operation, or on a shard that refuses writes
     /// (`writes_accepted`). Otherwise it is `degraded` if any of these checks fails:
     /// `slots_served`, `nodes_alive`, `nodes_unimpaired`, `latency_normal`, `clients_admitted`,
-    /// `links_intact`, `replicas_in_sync`, `replicas_complete`, `copies_separated`, `not_joining`
-    /// or `formed`. Otherwise it is `healthy`. The checks `tolerates_failure` and
-    /// `automation_enabled` do not affect it.
+    /// `links_intact`, `replicas_in_sync`, `replicas_complete`, `copies_separated`,
+    /// `voters_spread`, `not_joining` or `formed`. Otherwise it is `healthy`. The checks
+    /// `tolerates_failure` and `automation_enabled` do not affect it.
     public var health: String
     /// Beta. All health checks, including those that pass.
     public var checks: [ClusterCheckDocument]

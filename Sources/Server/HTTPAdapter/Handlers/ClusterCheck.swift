@@ -24,6 +24,7 @@ struct ClusterCheck {
         case replicasInSync = "replicas_in_sync"
         case replicasComplete = "replicas_complete"
         case copiesSeparated = "copies_separated"
+        case votersSpread = "voters_spread"
         case automationEnabled = "automation_enabled"
         case notJoining = "not_joining"
         case formed
@@ -97,6 +98,8 @@ struct ClusterCheck {
             return ([.replicasMissing], "no shard has fewer replicas than \(standard)")
         case .copiesSeparated:
             return ([.copiesOnOneHost], "no shard is confined to one of several hosts")
+        case .votersSpread:
+            return ([.votersConcentrated], "the votes are spread as far as the nodes allow")
         case .automationEnabled:
             return (
                 [.failoverDisabled, .failoverPaused, .failoverBlocked],

@@ -7,7 +7,7 @@ import EmberCluster
 struct AutopilotPlan: Sendable {
     var spec: ClusterSpec
     let zones: [String]
-    let hosts: [String]
+    var hosts: [String]
     /// Nil if the clients are all the load that there is.
     var load: LoadPlan?
     /// Nil if nobody asks for maintenances. The nodes do not run the loop that grants them then.

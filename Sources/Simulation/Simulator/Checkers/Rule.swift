@@ -299,6 +299,8 @@ package enum Rule: String, Sendable {
     case sickReplicaKept
     /// Writes wait for a replica with a slow disk although the shard could do without it.
     case slowReplicaAwaited
+    /// A primary has dropped its healthy replica from the in-sync set shortly before its own death.
+    case healthyReplicaEvicted
     /// The autopilot gives a shard back to a node that has lost it to its fault.
     case faultyNodeLeadsAgain
     /// A flapping node causes more than two failovers.

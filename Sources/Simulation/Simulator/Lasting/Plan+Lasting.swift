@@ -5,12 +5,14 @@ import ClusterEngine
 import EmberCluster
 
 /// How a run with lasting faults is checked, beside the usual rules of safety.
-enum LastingMode: Sendable {
+enum LastingMode: Equatable, Sendable {
     /// ``LastingFaultChecker`` compares the cluster with the faults.
     case judged
     /// The same checker compares it with the links that are cut (see "A second route" in
     /// ClusterEngine/DESIGN.md).
     case cutLinks
+    /// The same checker applies ``EvictionRules``, with this limit in seconds.
+    case evictions(outageLimit: Int64)
     /// ``StallChecker`` expects that nodes which stall only make the cluster slow (see
     /// "Timeouts follow the machines" in ClusterEngine/DESIGN.md).
     case stalls

@@ -33,10 +33,11 @@ extension World {
             nextCensus = time + Self.censusInterval
             trace(census)
             if time >= endBegin { countRedundancy(in: census) }
-            if plan.lasting == .judged || plan.lasting == .cutLinks {
-                checker(LastingFaultChecker.self)?.judge(census)
+            switch plan.lasting {
+            case .judged, .cutLinks, .evictions: checker(LastingFaultChecker.self)?.judge(census)
+            case .stalls: checker(StallChecker.self)?.judge(census)
+            case .compared, .baseline, nil: break
             }
-            if plan.lasting == .stalls { checker(StallChecker.self)?.judge(census) }
         }
     }
 

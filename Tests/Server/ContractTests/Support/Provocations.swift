@@ -71,6 +71,7 @@ struct Provocation {
             for node in [nodes[0], nodes[3]] { cluster.apply(.labelNode(node, zone: "a")) }
             return (replica, false)
         case .copiesOnOneHost: return (addHost(), false)
+        case .votersConcentrated: concentrateVotes()
         case .specBlocked: cluster.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
         case .stepsAdvised: adviseRelease()
         case .slotsClosed: return (Exchanges.closeSlots(cluster), false)
@@ -126,6 +127,15 @@ struct Provocation {
         description.host = "other"
         cluster.apply(.describeNode(nodes[1], description))
         return "shard:\(shards[0])"
+    }
+
+    /// Two of the three voters stay on the first host, and the node without a vote has its own.
+    private func concentrateVotes() {
+        for index in [2, 3] {
+            var description = NodeDescription()
+            description.host = "host\(index)"
+            cluster.apply(.describeNode(nodes[index], description))
+        }
     }
 
     private func loseKeys(_ code: Finding.Code) -> String {
