@@ -1,3 +1,4 @@
+import ClusterService
 import DataPath
 import EmberCluster
 import NodeDriver
