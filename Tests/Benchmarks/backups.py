@@ -67,7 +67,7 @@ def watch_growth(cluster):
 def back_up(options, table, backup, count):
     """Leaves the last backup in that directory."""
     ours, theirs, extra, their_backup = [], [], [], backup.with_name("theirs")
-    with Cluster(replicas=1) as cluster, PeerCluster(replicas=1) as redis:
+    with Cluster(replicas=1, durability="async") as cluster, PeerCluster(replicas=1) as redis:
         report(f"writing {count:,} keys into both clusters")
         fill(cluster, count)
         fill(redis, count)

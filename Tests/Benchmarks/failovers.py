@@ -247,8 +247,8 @@ def measure_rates(options, table):
     for persistence in ("none", "everysec"):
         peer = functools.partial(Peer, options.redis, cluster_enabled="no",
                                  appendonly="no" if persistence == "none" else "yes")
-        with (Cluster(1, 1, persistence=persistence) as pair,
-              Cluster(1, persistence=persistence) as single,
+        with (Cluster(1, 1, durability="async", persistence=persistence) as pair,
+              Cluster(1, durability="async", persistence=persistence) as single,
               peer() as primary, peer() as replica, peer() as alone):
             replica.ask("REPLICAOF", *primary.endpoint)
             wait_until(lambda: "state=online" in primary.info().get("slave0", ""), "a replica")

@@ -64,7 +64,7 @@ def lone_server(program, **settings):
 def shard(program):
     """A primary and its replica. Both write the append-only log."""
     if program is OURS:
-        with Cluster(1, 1) as cluster:
+        with Cluster(1, 1, durability="async") as cluster:
             yield cluster.nodes
         return
     settings = {"cluster_enabled": "no", "appendonly": "yes"}

@@ -190,7 +190,7 @@ def impair_replica(fault, cluster, options, turn):
     wait_until(lambda: spare in cluster.voters(), "the spare votes", 60)
     cluster.make_leader(primary if turn % 2 == 1 else spare)
     write_megabytes(primary, KEYS[0], options.size(50, 1))
-    cluster.configure(durability="sync")
+    cluster.configure(sync_without_replicas="refuse")
     with writers(cluster.nodes, Ledger) as ledgers:
         began = time.monotonic()
         with fault(primary, cluster.single_out(replica)):

@@ -80,7 +80,8 @@ def bytes_per_message(cluster, count):
 
 def measure_links(options, table):
     shards, count, results = options.size(SHARDS, 3), LINK_MESSAGES // options.size(1, 20), []
-    for cluster in (Cluster(shards, 1), PeerCluster(shards, 1, program=options.redis)):
+    for cluster in (Cluster(shards, 1, durability="async"),
+                    PeerCluster(shards, 1, program=options.redis)):
         with cluster:
             results.append([bytes_per_message(cluster, count) for _ in range(options.rounds)])
     table.compare(f"bytes between {2 * shards} nodes for a PUBLISH", *results, False,

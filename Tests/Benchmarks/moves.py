@@ -38,7 +38,8 @@ QUIET_SAMPLES = 50
 @contextlib.contextmanager
 def both_clusters(peer, slots, replicas=0):
     """Ours and the peer's, with keys. Each comes with its first two primaries."""
-    with (Cluster(3, replicas, persistence="everysec" if replicas else "none") as ours,
+    with (Cluster(3, replicas, durability="async",
+                  persistence="everysec" if replicas else "none") as ours,
           PeerCluster(3, replicas, program=peer, appendonly="yes" if replicas else "no",
                       cluster_allow_replica_migration="no") as theirs):
         for cluster in (ours, theirs):

@@ -21,7 +21,11 @@ class Pair(Group):
 
     def launch(self):
         log = "yes" if os.environ.get("EMBER_PERSISTENCE") == "everysec" else "no"
-        self.start_all([Peer(self.peer, appendonly=log) if self.peer else Node() for _ in range(2)])
+        # Like a peer, a node waits for no fsync, and for its replica only after `require_sync`.
+        mode = {"durability": "async",
+                "persistence": os.environ.get("EMBER_PERSISTENCE", "everysec")}
+        self.start_all([Peer(self.peer, appendonly=log) if self.peer else Node(**mode)
+                        for _ in range(2)])
         self.primary, self.replica = self.nodes
         self.primary.take_all_slots()
         self.primary_id = self.primary.id

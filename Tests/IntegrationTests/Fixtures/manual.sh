@@ -120,7 +120,7 @@ form_secured_cluster() {
             2>"$folder/$port.log" &
     done
     for port; do emberctl wait -e "localhost:$((port + 1000))"; done
-    emberctl cluster create "${@/#/127.0.0.1:}" --yes
+    emberctl cluster create "${@/#/127.0.0.1:}" --replicas-per-shard 0 --yes
     emberctl wait
 }
 

@@ -98,7 +98,8 @@ import Testing
         let properties = try #require(found as? [String: [String: Any]])
         let names = ClusterSetting.all.map(\.name) + ["parameters"]
         #expect(Set(names + ["object"]) == Set(properties.keys))
-        let defaults = ClusterConfigDocument(ClusterSettings(), at: .highest).values
+        let founded = SettingsChange(founding: .sync).changed(ClusterSettings())
+        let defaults = ClusterConfigDocument(founded, at: .highest).values
         let rows = try names.map { name -> [String] in
             let schema = try #require(properties[name])
             var limits = (schema["x-extensible-enum"] as? [String] ?? []).joined(separator: " or ")
@@ -114,6 +115,7 @@ import Testing
             let meaning = try #require(schema["description"] as? String)
             var value = defaults[name]?.description ?? "empty"
             if name == "lease_ms" { value = "`--lease-ms` of the founder" }
+            if name == "durability" { value = "`--durability` of the founder: \(value)" }
             return ["`\(name)`", type, value, limits, meaning]
         }
         return table(["field", "type", "default", "limits", "meaning"], rows)

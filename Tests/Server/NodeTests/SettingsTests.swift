@@ -421,7 +421,7 @@ import Testing
     @Test func `persistence can be turned off`() {
         let (settings, problems) = read(["--data-dir", "/tmp/d", "--persistence", "none"])
         #expect(problems == [])
-        #expect(settings.persistence == nil)
+        #expect(settings.persistence == .off)
     }
 
     @Test func `log values are quoted when they need it`() {

@@ -573,7 +573,7 @@ def test_maintenances(page, cluster):
     page.see("No maintenance window is open")
     assert statuses() == ["cancelled", "ended"]
 
-    cluster.configure(durability="sync")
+    cluster.configure(sync_without_replicas="refuse")
     page.click("Request maintenance window")
     page.type("dialog [name=scope]", f"zone:{replica['zone']}")
     page.see("Stopping is not safe now", "dialog")
@@ -584,7 +584,7 @@ def test_maintenances(page, cluster):
     page.click("Override: stops writes", "dialog")
     page.see("--override stops_writes", "dialog")
     page.dismiss()
-    cluster.configure(durability="async")
+    cluster.configure(sync_without_replicas="auto")
 
 
 def test_hostile_text(page, cluster):

@@ -116,7 +116,7 @@ def test_an_estimated_loss_is_not_shown_as_a_fact(fresh_page):
 
 def test_a_shard_that_refuses_writes_is_red(fresh_page, cluster):
     shard, primary, replica = other_shard(cluster)
-    cluster.configure(durability="sync")
+    cluster.configure(sync_without_replicas="refuse")
     cluster.at(replica["address"]).kill()
     with fresh_page() as page:
         page.see("refuses writes", "tbody tr .badge.bad")

@@ -27,7 +27,7 @@ def count_present(cluster, name, count):
 
 
 def test_exactly_the_keys_that_match_are_deleted_and_counted(size):
-    with Cluster(replicas=1) as cluster:
+    with Cluster(replicas=1, durability="async") as cluster:
         fill_slots(cluster, MOVING_SLOTS)
         for current in rounds(cluster, size(30, 1)):
             client = Client(cluster.nodes)

@@ -165,7 +165,6 @@ def test_clients_leave_a_spare_that_a_maintenance_has_borrowed(commands, pytestc
             return [cluster.at(node["address"]) for node in cluster.list("/v1/nodes", "nodes")
                     if node["role"] == "replica"]
 
-        cluster.configure(durability="sync")
         cluster.await_health()
         replica, = replicas()
         with running(commands, cluster, replica) as drivers:

@@ -155,7 +155,6 @@ def test_the_autopilot_avoids_a_node_whose_clock_is_ahead():
 @pytest.mark.parametrize("is_leader", [False, True])
 def test_a_primary_that_is_cut_off_from_all_its_replicas_gets_a_spare(is_leader):
     with HostedCluster(1, 2, spares=2) as cluster:
-        cluster.configure(durability="sync")
         [(primary, first, second)] = cluster.shards().values()
         spares = {spare.id for spare in cluster.spares}
         wait_until(lambda: len(cluster.voters()) == 5, "five voters", 60)
@@ -169,7 +168,7 @@ def test_a_primary_that_is_cut_off_from_all_its_replicas_gets_a_spare(is_leader)
 
 def test_a_borrowed_spare_that_dies_is_replaced():
     with HostedCluster(1, spares=3) as cluster:
-        cluster.configure(durability="sync")
+        cluster.configure(sync_without_replicas="refuse")
         [(primary, replica)] = cluster.shards().values()
         wait_until(lambda: len(cluster.voters()) == 5, "five voters", 60)
         cluster.make_leader(primary)
@@ -238,7 +237,7 @@ def test_a_replica_that_keeps_stopping_cleanly_is_replaced():
 @pytest.mark.parametrize("durability", ["async", "sync"])
 def test_copies_that_end_up_on_one_host_are_separated(durability):
     with HostedCluster(2) as cluster, lossless_writes(cluster):
-        cluster.configure(durability=durability)
+        cluster.configure(durability=durability, sync_without_replicas="refuse")
         cluster.call("PATCH", SPEC, {"modes": {"shape": "advise", "primaries": "off"}})
         # As after a drain on Kubernetes, each replica restarts on the machine of its primary.
         for primary, replica in cluster.shards().values():

@@ -23,7 +23,7 @@ def await_replacement(cluster, primary, replica, seconds):
 
 def test_a_shard_that_refuses_writes_replaces_its_full_replica_without_the_repair_wait():
     with HostedCluster(1, spares=1) as cluster:
-        cluster.configure(durability="sync")
+        cluster.configure(sync_without_replicas="refuse")
         [(primary, replica)] = cluster.shards().values()
         with lossless_writes(cluster) as (ledger, *_), cluster.single_out(replica).host.full_disk():
             await_replacement(cluster, primary, replica, DEFAULT_REPAIR_WAIT / 2)
@@ -110,7 +110,7 @@ def test_a_power_cut_of_all_machines_loses_only_what_the_manual_says(persistence
 
 
 def test_a_primary_that_loads_for_longer_than_the_restart_wait_keeps_its_shard():
-    with HostedCluster(1, spares=1) as cluster:
+    with HostedCluster(1, spares=1, durability="async") as cluster:
         [(primary, replica)] = cluster.shards().values()
         cluster.single_out(primary)
         cluster.single_out(replica)

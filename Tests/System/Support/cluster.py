@@ -192,7 +192,8 @@ class Cluster(Group):
         return items
 
     def configure(self, **settings):
-        return self.call("PATCH", "/v1/cluster/config", settings)
+        override = "?override=loses_keys" if settings.get("durability") == "async" else ""
+        return self.call("PATCH", f"/v1/cluster/config{override}", settings)
 
     def operation(self, job):
         return self.get(f"/v1/operations/{job['id']}")
