@@ -52,6 +52,41 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a node without an option follows the durability, and shows it`() async throws {
+            try await withNodes(1) { nodes in
+                let client = nodes[0].client
+                func expect(_ mode: String, guarantee: String) async throws {
+                    try await eventually(
+                        "the node has switched to \(mode)",
+                        holds: {
+                            let info = try await client.redis("INFO", "persistence", "replication")
+                            return info.contains("ember_appendfsync:\(mode)")
+                                && info.contains("ember_guarantee:\(guarantee)")
+                        })
+                    #expect(try await client.redis("CONFIG", "GET", "appendfsync").hasSuffix(mode))
+                    let page = try await client.get("/metrics").text
+                    #expect(page.contains("ember_aof_fsync_always \(mode == "always" ? 1 : 0)"))
+                    #expect(page.contains("guarantee=\"\(guarantee)\"} 1"))
+                    #expect(try await client.redis("SET", "key", mode) == "OK")
+                }
+                func choose(_ durability: String) async throws {
+                    let path = "/v1/cluster/config?override=loses_keys"
+                    let body = #"{"durability": "\#(durability)"}"#
+                    #expect(try await client.send("PATCH", path, body).status == 200)
+                }
+                try await Cluster.bootstrap([client])
+                try await expect("always", guarantee: "durable")
+                try await choose("async")
+                try await expect("everysec", guarantee: "async")
+                try await nodes[0].kill()
+                try await nodes[0].start()
+                try await Cluster.wait([client], "--healthy")
+                try await expect("everysec", guarantee: "async")
+                try await choose("sync")
+                try await expect("always", guarantee: "durable")
+            }
+        }
+
         @Test func `a write is flushed before its reply if that is asked for`() async throws {
             try await withNodes(1, options: ["--persistence", "always"]) { nodes in
                 let client = nodes[0].client
