@@ -78,6 +78,8 @@ extension ClusterState {
         precondition(
             Set(shard.inSync.map(\.node)).count == shard.inSync.count,
             "\(shard.id) has two processes of a node in sync")
+        precondition(
+            shard.floor == .one || settings.usesFloors, "\(shard.id) has the floor \(shard.floor)")
         for member in shard.inSync {
             precondition(members.contains(member.node), "\(member.node) is in sync and no member")
         }

@@ -14,7 +14,7 @@
 //   6 processes   list
 //   7 sessions    list, of the proposal table
 //   8 in-sync     for each shard, in the order of section 1, a record: varint primary since, list
-//                 of in-sync members
+//                 of in-sync members; tagged: 1 floor as a counter, unless it is `one`
 //   9 failovers   list
 // Then follow a varint count and sections that may be missing, with ascending tags. A node that
 // does not know one keeps its bytes and writes them again.
@@ -105,6 +105,8 @@ extension ClusterState {
                 writer.record { writer in
                     writer.varint(shard.primarySince)
                     writer.list(shard.inSync)
+                    writer.tagged(
+                        1, counter: shard.floor == .one ? nil : UInt64(shard.floor.rawValue))
                 }
             }
         }
@@ -282,9 +284,14 @@ extension WireReader {
     }
 
     fileprivate mutating func inSyncSet(of shard: inout Shard) throws(WireError) {
-        (shard.primarySince, shard.inSync) = try record("in-sync set") {
-            (reader) throws(WireError) in
-            (try reader.counter("primary since"), try reader.inSyncMembers())
+        try record("in-sync set") { (reader) throws(WireError) in
+            shard.primarySince = try reader.counter("primary since")
+            shard.inSync = try reader.inSyncMembers()
+            guard let number = try reader.taggedCounter(1, "floor") else { return }
+            guard let floor = UInt8(exactly: number).flatMap(CopyFloor.init), floor != .one else {
+                throw reader.error("floor", .malformed("\(number) is no floor"))
+            }
+            shard.floor = floor
         }
     }
 

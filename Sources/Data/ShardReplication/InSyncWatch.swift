@@ -118,6 +118,9 @@ package struct InSyncWatch: Sendable {
     /// A member that is not heard for so long leaves the set while a migration waits for it.
     private static let moveLimit = Duration.seconds(2)
 
+    /// How long writes wait for a joining replica to replace the last member.
+    private static let reliefLimit = Duration.seconds(2)
+
     /// An impaired member that lags by this much holds writes up. With a slow fsync that no reply
     /// waits for, it does not, and is still a useful copy.
     private static let impairedLagLimit = Duration.milliseconds(50)
@@ -239,6 +242,7 @@ package struct InSyncWatch: Sendable {
         }
         staying.removeAll { member in slow.contains { $0.member == member } }
         target = (staying + joining).sorted()
+        if target.isEmpty, isAboutToBeRelieved(at: now) { target = committed }
         departures = departures.filter { $0.value.duration(to: now) < Self.flapWindow }
         for member in committed where !staying.contains(member) { departures[member] = now }
     }
@@ -289,6 +293,12 @@ package struct InSyncWatch: Sendable {
             replica.silence <= settings.lagLimit, let last = advances[replica.member]?.at
         else { return false }
         return last.duration(to: now) <= settings.lagLimit
+    }
+
+    /// Whether writes need a replica, and one is about to join. The last member then stays until a
+    /// single entry replaces it, so that writes wait for a moment instead of being refused.
+    private func isAboutToBeRelieved(at now: Instant) -> Bool {
+        needsReplica && candidates.contains { $0.since.duration(to: now) < Self.reliefLimit }
     }
 
     /// Whether the member is impaired, and the shard takes writes with these members without it.

@@ -15,10 +15,12 @@ extension ClusterState {
         let owners = archive.isOn ? (generations, openSlots) : nil
         let wasSuspended = archive.isOn && !archivesStreams
         let recordedSwitches = recordsSwitches
+        let basis = floorBasis
         defer {
             if let owners, archive.isOn { noteTenures(after: owners, index) }
             if wasSuspended, archivesStreams { noteResumption(index) }
             if recordsSwitches != recordedSwitches { resetSwitches(at: index) }
+            updateFloors(after: basis)
             dropOutdatedObservations()
         }
         guard let stamp = command.stamp else {
@@ -44,7 +46,9 @@ extension ClusterState {
         switch command {
         case .updateNode(let id, let address): return change(id, index) { $0.address = address }
         case .removeNode(let id): return remove(id, index)
-        case .assignSlots(let assignments): return assign(assignments, index)
+        case .assignSlots(let assignments):
+            return refusal(ofReceivers: assignments).map { .refused($0) }
+                ?? assign(assignments, index)
         case .unassignSlots(let slots, let shard): return unassign(slots, from: shard, index)
         case .releaseSlots(let shard, let revision): return release(shard, upTo: revision)
         case .bumpEpoch(let shard): return bumpEpoch(shard, index)
@@ -228,6 +232,14 @@ extension ClusterState {
         guard hasChanged else { return .unchanged }
         revision = index
         return .changed
+    }
+
+    /// Why the floor of a shard forbids its new slots. Recoveries assign slots without this check.
+    func refusal(ofReceivers assignments: [SlotAssignment]) -> ClusterError? {
+        assignments.lazy.compactMap { assignment in
+            let new = assignment.slots.subtracting(slots.slots(of: assignment.shard))
+            return new.isEmpty ? nil : refusal(ofSlotsFor: assignment.shard)
+        }.first
     }
 
     private func refusal(of assignment: SlotAssignment, claimed: SlotSet) -> ClusterError? {

@@ -27,7 +27,7 @@ extension ClusterState {
         guard !hasDatabases else { return .unchanged }
         if let refusal = refusal(ofChoosing: .databases) { return .refused(refusal) }
         let outcome = layOut([members], index)
-        guard outcome == .changed else { return outcome }
+        guard outcome == .changed, slots.isComplete else { return outcome }
         settings.keyspace = .databases
         settings.revision = index
         return .changed

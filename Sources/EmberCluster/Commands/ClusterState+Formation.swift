@@ -68,7 +68,8 @@ extension ClusterState {
     }
 
     /// Makes one shard of each group and divides all slots among them. It is atomic, so that a
-    /// crash cannot leave half a layout.
+    /// crash cannot leave half a layout. If a shard must first have a replica in sync, the entry
+    /// only makes the shards, and a later one assigns the slots.
     mutating func layOut(_ groups: [[NodeID]], _ index: Revision) -> ApplyOutcome {
         let members = groups.joined()
         guard (1...HashSlot.count).contains(groups.count), groups.allSatisfy({ !$0.isEmpty }),
@@ -93,6 +94,11 @@ extension ClusterState {
                 if case .refused = outcome { return outcome }
             }
             assignments.append(SlotAssignment(shard: shard, slots: SlotSet([range])))
+        }
+        next.updateFloors(after: floorBasis)
+        guard next.refusal(ofReceivers: assignments) == nil else {
+            defer { self = next }
+            return next.shards == shards ? .unchanged : .changed
         }
         let outcome = next.assign(assignments, index)
         guard outcome == .changed else { return outcome }

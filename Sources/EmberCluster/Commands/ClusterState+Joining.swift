@@ -129,6 +129,7 @@ extension ClusterState {
             shard.beginEpoch(at: index)
             shards[shard.id] = shard.primary == node.id ? nil : shard
             if shard.primary == node.id { generations.forget(shard.id) }
+            noteRemovedReplica(in: shard.id)
         }
         nodes[node.id] = nil
         processes[node.id] = nil

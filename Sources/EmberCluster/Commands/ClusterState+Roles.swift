@@ -29,6 +29,7 @@ extension ClusterState {
                 shard.remove(id)
                 shard.beginEpoch(at: index)
             }
+            noteRemovedReplica(in: node.shard)
         }
         shards.update(target) { shard in
             shard.add(id)
@@ -38,6 +39,7 @@ extension ClusterState {
             node.shard = target
             node.revision = index
         }
+        noteAddedReplica(in: target)
         revision = index
         return .changed
     }
@@ -50,6 +52,7 @@ extension ClusterState {
             shard.remove(id)
             shard.beginEpoch(at: index)
         }
+        noteRemovedReplica(in: node.shard)
         let own = ShardID(madeAt: index, in: self.id)
         var shard = Shard(id: own, primary: id, configEpoch: index, revision: index)
         shard.setPrimary(boot: processes[id]?.boot ?? .none, at: index)
@@ -112,7 +115,7 @@ extension ClusterState {
     }
 
     /// Replaces the in-sync set with the one that the primary reports. Clients do not see the set,
-    /// so the revision does not change.
+    /// so the revision does not change. The set never falls below the shard's ``CopyFloor``.
     mutating func setInSync(
         _ id: ShardID, since: Revision, _ members: [InSyncMember]
     ) -> ApplyOutcome {
@@ -126,8 +129,8 @@ extension ClusterState {
         guard shard.canHaveInSync(members),
             members.first(where: { $0.node == shard.primary }) == own
         else { return .refused(.wrongInSyncSet) }
-        guard shard.inSync != members else { return .unchanged }
-        shards.update(id) { $0.inSync = members }
+        guard shard.activeInSync != members else { return .unchanged }
+        shards.update(id) { $0.replaceInSync(by: members) }
         return .changed
     }
 
@@ -158,7 +161,10 @@ extension ClusterState {
             }
             shard.primarySince = index
             shard.configEpoch = index
-            shard.inSync = failover.inSync
+            // The former members may have writes that an unsafe failover gives up, so they must
+            // not stay listed.
+            if failover.account.mode == .unsafe, shard.floor.needsReplica { shard.floor = .rising }
+            shard.replaceInSync(by: failover.inSync)
             shard.beginEpoch(at: index)
         }
         processes[successor.id] = successor

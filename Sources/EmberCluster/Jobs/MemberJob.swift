@@ -67,7 +67,9 @@ extension MemberChange: JobRequest {
 
     private func keepsCopies(of shard: Shard, in state: ClusterState) -> Bool {
         guard !remaining.isEmpty else { return !state.holdsKeys(shard.id) }
-        return remaining.allSatisfy { $0.node != node && shard.inSync.contains($0) }
+        let keepsFloor = !shard.floor.needsReplica || shard.inSync.count { $0.node != node } >= 2
+        return keepsFloor
+            && remaining.allSatisfy { $0.node != node && shard.activeInSync.contains($0) }
     }
 
     package func didStart(_ id: JobID, in state: inout ClusterState) {

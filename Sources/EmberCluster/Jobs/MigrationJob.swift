@@ -177,6 +177,7 @@ extension MigrationPlan: JobRequest {
         }
         let targets = moves.compactMap { state.shards[$0.target] }
         return state.conflict(withMaintenanceOf: targets.flatMap { [$0.primary] + $0.replicas })
+            ?? targets.lazy.compactMap { state.refusal(ofSlotsFor: $0.id) }.first
     }
 
     package func isExcluded(by other: Job) -> Bool {

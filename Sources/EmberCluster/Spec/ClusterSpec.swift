@@ -175,8 +175,9 @@ extension ClusterState {
         automation.spec.flatMap { $0.shapeMode == .off ? nil : $0 }
     }
 
-    /// The number of members that a shard should have. It is at least two if writes require a
-    /// replica, because a shard without one would refuse them.
+    /// The number of members that a shard should have. It is at least two if all writes require a
+    /// replica, because a shard without one would refuse them. A floor follows the spec, so it adds
+    /// no member.
     package func copyCount(by spec: ClusterSpec) -> Int {
         1 + max(spec.replicasPerShard, settings.requiresReplicas ? 1 : 0)
     }

@@ -32,6 +32,8 @@ package struct ClusterSetting: Sendable {
     package let redisName: StaticString?
     /// The feature level (format version) that the cluster needs for this setting.
     package let level: FeatureLevel
+    /// The values that need a higher level than the setting itself.
+    private let valueLevels: [Int64: FeatureLevel]
     /// Whether a restore takes it over from a backup.
     package let isRestored: Bool
     /// Whether the setting returns to its default when a request replaces all settings and omits
@@ -44,7 +46,7 @@ package struct ClusterSetting: Sendable {
 
     init(
         _ tag: UInt8, _ name: String, _ field: Field, role: AccessRole,
-        redis redisName: StaticString? = nil,
+        valueLevels: [Int64: FeatureLevel] = [:], redis redisName: StaticString? = nil,
         level: FeatureLevel = .oldest, isRestored: Bool = true, isResettable: Bool = true
     ) {
         self.tag = tag
@@ -53,6 +55,7 @@ package struct ClusterSetting: Sendable {
         self.role = role
         self.redisName = redisName
         self.level = level
+        self.valueLevels = valueLevels
         self.isRestored = isRestored
         self.isResettable = isResettable
     }
@@ -68,6 +71,9 @@ package struct ClusterSetting: Sendable {
         case .number(let range): range
         }
     }
+
+    /// The feature level that the cluster needs for this value.
+    package func level(of value: Int64) -> FeatureLevel { valueLevels[value] ?? level }
 
     /// A number of ``range`` for people: `true`, `sync` or `1500`.
     package func text(of value: Int64) -> String {
@@ -171,7 +177,7 @@ public struct SettingsChange: Hashable, Sendable {
     }
 
     /// The feature level (format version) that the cluster needs for all settings in this change.
-    var level: FeatureLevel { assignments.map(\.setting.level).max() ?? .oldest }
+    var level: FeatureLevel { assignments.map { $0.setting.level(of: $0.value) }.max() ?? .oldest }
 
     /// The lowest role that may change all settings and parameters that it names.
     package var requiredRole: AccessRole {

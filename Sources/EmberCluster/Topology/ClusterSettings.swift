@@ -122,8 +122,12 @@ public struct ClusterSettings: Hashable, Sendable {
         archiveInterval > Self.defaultArchiveInterval ? archiveInterval : nil
     }
 
-    /// Whether a primary must have a replica in sync before it takes a write.
+    /// Whether every primary must have a replica in sync before it takes a write, whatever the
+    /// size of its shard. To ask about one shard, use ``ClusterState/requiresReplica(_:)``.
     public var requiresReplicas: Bool { durability == .sync && withoutReplicas == .refuse }
+
+    /// Whether each shard's ``CopyFloor`` decides if its writes need a replica.
+    package var usesFloors: Bool { durability == .sync && withoutReplicas == .auto }
 }
 
 extension SettingsChange {
@@ -146,6 +150,7 @@ extension ClusterSetting {
             isResettable: false),
         ClusterSetting(
             2, "sync_without_replicas", .choice(\.withoutReplicas), role: .operator,
+            valueLevels: [Int64(ClusterSettings.WithoutReplicas.auto.rawValue): .eighth],
             isRestored: false, isResettable: false),
         ClusterSetting(3, "automatic_failover", .flag(\.failsOver), role: .operator),
         // The lower limit allows for replicas that report only ten times a second, and so seem to

@@ -57,7 +57,7 @@ extension ClusterState {
 
     /// Whether writes to the shard get `-NOREPLICAS`.
     package func lacksReplicas(_ shard: Shard) -> Bool {
-        settings.requiresReplicas && !shard.hasOtherInSync
+        shard.floor == .unmet || settings.requiresReplicas && !shard.hasOtherInSync
     }
 
     /// Why clients can only read from the shard; nil if nothing refuses just its writes.

@@ -30,12 +30,14 @@ public struct Shard: Identifiable, Hashable, Sendable {
     public var replicas: [NodeID]
     /// The members whose data is complete, ascending. It always contains the primary.
     public var inSync: [InSyncMember]
+    /// How many copies a write needs, if the settings leave that to each shard.
+    public var floor = CopyFloor.one
     /// Redis' `configEpoch`: the revision at which the primary was set, or a later one by `CLUSTER
     /// BUMPEPOCH`.
     public var configEpoch: Revision
     /// Revision of the last change to this record, or of an assignment of its slots. It does not
-    /// move when only ``primarySince`` or ``inSync`` changes, because clients do not see them, nor
-    /// when slots migrate.
+    /// move when only ``primarySince``, ``inSync`` or ``floor`` changes, because clients do not see
+    /// them, nor when slots migrate.
     public var revision: Revision
 
     /// Creates a record as it is, for example from a snapshot. A nil `primarySince` stands for

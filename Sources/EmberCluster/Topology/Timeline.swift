@@ -64,6 +64,8 @@ extension ClusterState {
     ///   - lost: The nodes that may have applied such entries, and may return without a restart.
     package mutating func assumeLostEntries(before index: Revision, on lost: [NodeID] = []) {
         revision = index
+        // Lost entries may have taken a replica out of an in-sync set.
+        resetSwitches(at: index)
         // Lost entries may have moved slots. So the archive begins anew, after a gap.
         archive.writers = []
         // Lost entries may also have raised the lease, which a primary that is cut off would still
@@ -79,5 +81,6 @@ extension ClusterState {
                 id: shard.primary, boot: .replaced,
                 place: processes[shard.primary]?.place ?? .unknown)
         }
+        if !lost.isEmpty { suspendFloors(losing: lost) }
     }
 }

@@ -23,7 +23,7 @@ extension ClusterService {
     ) throws(ClusterError) -> ClusterNode {
         guard let shard = view.state.shards[id] else { throw .unknownShard(id) }
         let own = shard.replicas.first { $0 == view.selfID }
-        let replica = shard.inSync.map(\.node).first {
+        let replica = shard.activeInSync.map(\.node).first {
             $0 != shard.primary && view.health(of: $0) == .alive
         }
         let needsPrimary = isOpen || shard.primary == view.selfID

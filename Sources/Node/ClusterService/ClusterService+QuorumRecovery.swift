@@ -230,7 +230,11 @@ extension ClusterState {
                 'emberctl failover \(shard.id.short) --mode unsafe' afterwards
                 """
         }
-        guard settings.requiresReplicas, survivors.count == 1 else { return nil }
+        if shard.floor.needsReplica, shard.inSync.count(where: { survivors.contains($0.node) }) < 2
+        {
+            return "accepts writes on only one node until a replica is in sync again"
+        }
+        guard requiresReplica(shard), survivors.count == 1 else { return nil }
         return "refuses writes until it has a replica again"
     }
 }

@@ -114,7 +114,8 @@ extension ChangePlan {
     /// Adds the step of a shard that gets keys, and a blocker if it would refuse them.
     mutating func addReceiver(_ shard: Shard, of slots: SlotSet, under settings: ClusterSettings) {
         steps.append(.receiveKeys(slots.ranges, at: shard.id))
-        if settings.requiresReplicas, !shard.hasOtherInSync {
+        let isBelowFloor = settings.usesFloors && shard.floor == .unmet
+        if isBelowFloor || settings.requiresReplicas && !shard.hasOtherInSync {
             blockers.append(.lacksReplica(shard.id))
         }
     }

@@ -75,7 +75,7 @@ extension ClusterView {
     }
 
     private func missingReplica(in shard: Shard) -> JobBlocker? {
-        guard state.settings.requiresReplicas, !shard.hasOtherInSync else { return nil }
+        guard state.lacksReplicas(shard) else { return nil }
         let blocker = Blocker(
             code: .noCandidate, subject: "shard:\(shard.id)",
             message: "shard \(shard.id.short) has no replica in sync, so it refuses writes")

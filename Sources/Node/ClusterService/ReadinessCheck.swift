@@ -164,7 +164,7 @@ package struct ReadinessCheck: Sendable {
         if service.published.serving.hasLostContact(at: service.now()) {
             return ReadinessCheck(.inSync, false, "the replica has lost contact with the cluster")
         }
-        if shard.inSync.contains(InSyncMember(node: view.selfID, boot: view.boot)) {
+        if shard.activeInSync.contains(InSyncMember(node: view.selfID, boot: view.boot)) {
             return ReadinessCheck(.inSync, true, "the replica is in sync with its primary")
         }
         let status = service.replicas.status

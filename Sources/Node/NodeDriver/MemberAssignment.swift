@@ -16,9 +16,11 @@ package struct MemberAssignment: Hashable, Sendable {
     }
 
     package let replication: ReplicationAssignment
-    /// The members that may be promoted, without the primary.
+    /// The in-sync members that writes wait for, without the primary.
     package let inSync: [InSyncMember]
     package let settings: ClusterSettings
+    /// While the floor is ``CopyFloor/unmet``, replicas outside ``inSync`` may be promoted.
+    package var floor = CopyFloor.one
     /// The replicas that may be promoted without an operator, the best `SuccessorRank` first.
     package var successors: [NodeID] = []
     /// The in-sync replicas under maintenance, if this primary's replies wait for them.
@@ -79,7 +81,8 @@ package struct MemberAssignment: Hashable, Sendable {
             ReplicationAssignment(
                 role, of: shard.id, since: shard.primarySince, as: view.boot,
                 in: view.state.settings.keyspace),
-            inSync: shard.inSync.filter { $0.node != shard.primary }, view.state.settings)
+            inSync: shard.activeInSync.filter { $0.node != shard.primary }, view.state.settings)
+        floor = shard.floor
         if isPrimary { successors = view.state.rankedSuccessors(in: shard) }
         if isSynchronousPrimary {
             let granted = view.state.nodesUnderMaintenance

@@ -29,6 +29,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// Tracks which replicas may be promoted. A replica that lags for too long drops out.
     package private(set) var inSync = InSyncWatch(.async)
     private var settings = ClusterSettings()
+    package private(set) var floor = CopyFloor.one
     private var rule = ReplyRule.all
     /// The end of the stream when this primary's replies began to wait for replicas; nil if they
     /// do not.
@@ -88,7 +89,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         inSync.apply(asked.inSync)
         inSync.stopping = asked.stopping
         inSync.impaired = asked.impaired
-        inSync.needsReplica = settings.requiresReplicas
+        floor = asked.floor
+        inSync.needsReplica = settings.requiresReplicas || floor.needsReplica
         inSync.stallAllowance = settings.stallAllowance
         replicator.store.log.withBacklog { $0.level = asked.level }
         replicator.store.keepBacklog(for: .export, asked.isExporting)
@@ -220,13 +222,20 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// there are none. Unlike ``offsetOfAllInSync``, it is not 0 while the primary refuses writes
     /// for lack of replicas.
     var offsetOfSuccessors: UInt64 {
-        guard case .reads = rule else { return offsetOfAllInSync }
+        guard case .reads(let abandoned) = rule else { return offsetOfAllInSync }
+        if floor == .unmet { return abandoned }
         return inSync.awaited.map { replicator.acknowledged(by: $0) ?? 0 }.min() ?? .max
     }
 
     /// The replication offset up to which replies may be sent, so that clients may have seen those
     /// writes.
-    var releasedOffset: UInt64 { if case .through(let offset) = rule { offset } else { .max } }
+    var releasedOffset: UInt64 {
+        switch rule {
+        case .all: .max
+        case .through(let offset): offset
+        case .reads(let abandoned): floor == .unmet ? abandoned : .max
+        }
+    }
 
     /// The lowest replication offset among the replicas that are in sync, or are about to be.
     var offsetOfAllInSync: UInt64 {
@@ -324,7 +333,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         guard assignment.isPrimary, settings.durability == .sync else { return .all }
         // A primary whose role has ended cannot take a lost replica out of the in-sync set, so it
         // must not wait for one.
-        guard isRetired || inSync.committed.isEmpty && settings.requiresReplicas else {
+        guard isRetired || inSync.committed.isEmpty && inSync.needsReplica else {
             return inSync.awaited.isEmpty ? .all : .through(inSync.released)
         }
         if case .reads = rule, lacksReplicas { return rule }

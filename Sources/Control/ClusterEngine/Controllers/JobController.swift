@@ -121,7 +121,9 @@ struct JobController: Sendable {
             if let late = placed.first(where: { state.arrivals[$0] != nil }) {
                 return wait(for: late, in: state, isLate: isLate)
             }
-            if let steps = slotSteps(of: manifest, for: nodes, in: state) { return steps }
+            if let steps = slotSteps(of: manifest, for: nodes, in: state, isLate: isLate) {
+                return steps
+            }
             lagging = lagging ?? placed.first { state.isReplicaBehind($0) }
         }
         return wait(for: lagging, in: view.state, isLate: isLate)
@@ -149,7 +151,7 @@ struct JobController: Sendable {
     /// The next steps towards assigning the manifest's slots; nil when every slot has an owner,
     /// even if that is another node than the manifest says.
     private func slotSteps(
-        of manifest: BootstrapManifest, for nodes: [NodeID], in state: ClusterState
+        of manifest: BootstrapManifest, for nodes: [NodeID], in state: ClusterState, isLate: Bool
     ) -> [JobStep]? {
         if let error = manifest.refusal(in: state) { return [.end(.failed(error))] }
         let wanted = manifest.slots.reduce(0) { $0 + $1.count }
@@ -172,6 +174,10 @@ struct JobController: Sendable {
             let entry = state.firstSpec(replicasPerShard: manifest.replicasPerShard)
         {
             return [.specify(entry)]
+        }
+        if let error = shards.lazy.compactMap(state.refusal(ofSlotsFor:)).first {
+            let mayWait = manifest.replicasPerShard > 0 && !isLate
+            return mayWait ? [.setPhase(.attachingReplicas)] : [.end(.failed(error))]
         }
         guard manifest.keyspace == .slots else {
             return [.setPhase(.assigningSlots), .layOutDatabases(groups[0][0].id)]

@@ -39,7 +39,7 @@ extension ClusterEngine {
 
     /// Whether the primary would acknowledge writes that no replica has, once its replicas left.
     private func wouldWriteAlone(_ shard: Shard) -> Bool {
-        state.settings.durability == .sync && !state.settings.requiresReplicas
+        state.settings.durability == .sync && !state.requiresReplica(shard)
             && shard.hasOtherInSync && state.holdsKeys(shard.id)
     }
 

@@ -40,7 +40,7 @@ extension ClusterEngine {
         view.isPrimaryMissed = takeMissedPrimary(of: shard, at: now)
         view.stallAllowance = state.settings.stallAllowance
         view.isSyncOrdered = state.settings.durability == .sync
-        view.requiresReplicas = state.settings.requiresReplicas
+        view.requiresReplicas = state.requiresReplica(shard)
         view.isInSyncSetPending = controllers.pendingInSyncSets[shard.id] ?? 0 > applied.rawValue
         view.nodes = state.nodes
         view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil

@@ -62,9 +62,15 @@ extension ClusterEngine {
         if Mutant.layoutIgnoresZones.isPlanted { zones = nodes.map { _ in "" } }
         let manifest = BootstrapManifest(
             nodes: targets, replicasPerShard: forming.replicasPerShard, keyspace: forming.keyspace)
-        let groups = manifest.placement(zones: zones, hosts: nodes.map(\.host))
+        let placement = manifest.placement(zones: zones, hosts: nodes.map(\.host))
             .map { group in group.map { nodes[$0].id } }
-        return forming.keyspace == .slots ? .layOut(groups) : .layOutDatabases(groups[0])
+        let groups = state.firstShards(of: nodes.map(\.id), placedAs: placement)
+        guard let first = groups.first else { return nil }
+        let step: FormationStep =
+            forming.keyspace == .slots ? .layOut(groups) : .layOutDatabases(first)
+        // The entry changes nothing while the shards wait for their first replicas.
+        var trial = state
+        return trial.apply(.formation(step), at: applied.rawValue + 1) == .unchanged ? nil : step
     }
 
     /// Explains why the cluster's first shards have not been created yet, for use in a message.
@@ -75,7 +81,10 @@ extension ClusterEngine {
         let present = gatheredFounders.map(\.address)
         let all = settings.forming.founders
         guard present.count < all.count else {
-            return "all founders have joined; creating the shards"
+            let waiting = state.shards.first { $0.floor == .rising && !$0.replicas.isEmpty }
+            return "all founders have joined; "
+                + (waiting.map { "waiting for a replica of shard \($0.id.short) to be in sync" }
+                    ?? "creating the shards")
         }
         let listed = Set(present.compactMap(settings.forming.position))
         let text = "\(present.count) of \(all.count) founders have joined and are alive"

@@ -190,7 +190,7 @@ struct HealthJudge: Sendable {
                 if isKnown { found.measured = max(found.measured, report.stalledShare) }
                 found.peers = [shard.primary]
             case .outOfSync:
-                let isListed = shard.inSync.contains(
+                let isListed = shard.activeInSync.contains(
                     InSyncMember(node: member.id, boot: member.boot))
                 let isExcused = member.excusedAt.map { $0 >= oldest } ?? false
                 guard member.id != shard.primary, report.primarySince == shard.primarySince,

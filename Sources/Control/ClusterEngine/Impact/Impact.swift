@@ -252,7 +252,7 @@ private struct Projection {
     private func refusal(
         of primary: NodeID, in shard: Shard, _ copyCount: Int, _ memory: NodeMemory?
     ) -> WriteRefusal? {
-        if state.settings.requiresReplicas, copyCount < 2 { return .noReplica }
+        if state.requiresReplica(shard), copyCount < 2 { return .noReplica }
         if primary != shard.primary, state.impairments[primary]?.cause == .diskFull {
             return .diskFull
         }

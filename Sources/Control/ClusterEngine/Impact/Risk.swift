@@ -163,6 +163,7 @@ private enum ShardRisk: Equatable {
     case impairedPrimary(Impairment.Cause)
     case fewReplicas(Int)
     case needsEveryMember
+    case lowersFloor
     case noSuccessor
     case oneZone
 
@@ -171,7 +172,7 @@ private enum ShardRisk: Equatable {
         case .losesLastCopy, .abandonsKeys: .losesKeys
         case .unserved, .refusesWrites: .stopsWrites
         case .evictsKeys, .expiresKeys, .impairedPrimary, .fewReplicas, .needsEveryMember,
-            .noSuccessor, .oneZone:
+            .lowersFloor, .noSuccessor, .oneZone:
             nil
         }
     }
@@ -203,6 +204,7 @@ private enum ShardRisk: Equatable {
             would refuse writes whenever a node is down, because sync durability needs two \
             replicas to tolerate a failure
             """
+        case .lowersFloor: "would accept writes on only one node while no replica is in sync"
         case .noSuccessor: "would have no replica eligible for failover"
         case .oneZone: "would have all copies in one zone"
         }
@@ -241,7 +243,15 @@ private struct ShardChange {
             return [.refusesWrites(refusal)]
         }
         let redundancy = sources.lazy.compactMap(redundancy).first
-        return [memory, earlyExpiry, impairment, redundancy].compactMap(\.self)
+        return [memory, earlyExpiry, impairment, redundancy, lowerFloor].compactMap(\.self)
+    }
+
+    /// The risk that writes no longer need a second copy. A change to `async` has its own risk.
+    private var lowerFloor: ShardRisk? {
+        guard before.state.shards[shard.id]?.floor.needsReplica == true,
+            after.state.settings.durability == .sync, !after.state.requiresReplica(in: shard.id)
+        else { return nil }
+        return .lowersFloor
     }
 
     /// The nodes from which the primary takes keys over.
@@ -293,8 +303,9 @@ private struct ShardChange {
         let hasFewer =
             shard.copies.count < source.copies.count || shard.replicaCount < source.replicaCount
         let inSyncCount = shard.copies.count - 1
-        let neededReplicas = before.state.settings.requiresReplicas
-        if after.state.settings.requiresReplicas, inSyncCount == 1, hasFewer || !neededReplicas {
+        let neededReplicas = before.state.requiresReplica(in: source.id)
+        if after.state.requiresReplica(in: shard.id), inSyncCount == 1, hasFewer || !neededReplicas
+        {
             return .needsEveryMember
         }
         if hasFewer, inSyncCount < wanted { return .fewReplicas(inSyncCount) }

@@ -124,10 +124,11 @@ private struct Assessment {
         let shards = Set(plan.nodes.compactMap { view.state.nodes[$0]?.shard })
         // Consider only the shards of the nodes to stop, because only their primaries were asked
         // which replicas are connected.
-        let unlinked = shards.sorted().flatMap { view.state.shards[$0]?.replicas ?? [] }
+        let unlinked = shards.sorted().filter(view.state.requiresReplica(in:))
+            .flatMap { view.state.shards[$0]?.replicas ?? [] }
             .filter { readings.linkedReplicas?.contains($0) == false }
         let silent =
-            (view.state.settings.requiresReplicas ? unlinked : [])
+            unlinked
             + view.state.nodes.map(\.id).filter { node in
                 view.health(of: node) != .alive
                     || readings.boots.map { $0[node] != view.boot(of: node) } ?? false
@@ -221,7 +222,7 @@ private struct Assessment {
             }
             return addRisk(.outage, node, subject, "\(name) would be unavailable", because: cause)
         }
-        if state.settings.requiresReplicas, outcome.copies.count < 2 {
+        if state.requiresReplica(shard), outcome.copies.count < 2 {
             let risk = "\(name) would refuse writes without a replica in sync"
             addRisk(.refusedWrites, node, subject, risk, because: cause)
         }
@@ -255,7 +256,7 @@ private struct Assessment {
     private mutating func awaitLinks(in shard: Shard) {
         if Mutant.grantedBeforeLink.isPlanted { return }
         guard tolerance < .outage, let linked = readings.linkedReplicas else { return }
-        for node in plan.nodes where shard.isInSync(anyOf: [node]) && !linked.contains(node) {
+        for node in plan.nodes where shard.isActive(node) && !linked.contains(node) {
             addBlocker(node, .notReady("node \(node.short) has not connected to its primary yet"))
         }
     }

@@ -25,12 +25,14 @@ package struct MaintenanceProspect: Hashable, Sendable {
             let members = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0] }
             var others = members.filter { !nodes.contains($0.id) }
                 .map { $0.id == shard.primary || $0.promotion != .mustNot }
-            while spareCount > 0, request.risk(leaving: others, in: state) != nil {
+            while spareCount > 0, request.risk(leaving: others, of: shard.id, in: state) != nil {
                 spareCount -= 1
                 others.append(true)
                 reinforced.append(shard.id)
             }
-            guard let risk = request.risk(leaving: others, in: state) else { continue }
+            guard let risk = request.risk(leaving: others, of: shard.id, in: state) else {
+                continue
+            }
             let result = risk == .outage ? "be unavailable" : "refuse writes without a replica"
             let message = "shard \(shard.id.short) would \(result); \(remedy)"
             blockers.append(risk.blocker(of: "shard:\(shard.id)", message))
@@ -58,8 +60,6 @@ extension ClusterView {
     /// under another maintenance, and surplus replicas that were added for another maintenance.
     fileprivate func spareCount(beside nodes: Set<NodeID>) -> Int {
         let granted = state.nodesUnderMaintenance
-        let replicaCount = max(
-            state.automation.spec?.replicasPerShard ?? 0, state.settings.requiresReplicas ? 1 : 0)
         return state.shards.reduce(0) { sum, shard in
             let members = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0] }
             if members.contains(where: { nodes.contains($0.id) }) { return sum }
@@ -68,6 +68,8 @@ extension ClusterView {
                     && state.ownImpairment(of: node.id) == nil
                     && (health(of: node.id).isPresent || granted[node.id] != nil)
             }
+            let replicaCount = max(
+                state.automation.spec?.replicasPerShard ?? 0, state.requiresReplica(shard) ? 1 : 0)
             let needed = state.isSpare(shard.primary) ? 0 : 1 + replicaCount
             return sum + max(0, usableCount - needed)
         }
@@ -78,8 +80,8 @@ extension MaintenanceRequest {
     /// The risk to a shard that the client has not accepted; nil if there is none.
     ///
     /// - Parameter members: For each member that is left, whether it may be the primary.
-    func risk(leaving members: [Bool], in state: ClusterState) -> Tolerance? {
-        let lacksReplica = state.settings.requiresReplicas && members.count < 2
+    func risk(leaving members: [Bool], of shard: ShardID, in state: ClusterState) -> Tolerance? {
+        let lacksReplica = state.requiresReplica(in: shard) && members.count < 2
         let risk: Tolerance =
             !members.contains(true) ? .outage : lacksReplica ? .refusedWrites : .none
         return risk > tolerance ? risk : nil

@@ -234,7 +234,7 @@ private struct Census {
         let hasReplica = shard.replicas.contains {
             view.health(of: $0).isPresent && view.isInSync($0, in: shard)
         }
-        let isUrgent = isServing && view.state.settings.requiresReplicas && !hasReplica
+        let isUrgent = isServing && view.state.requiresReplica(shard) && !hasReplica
         var wait = isUrgent ? min(spec.repairWait, urgentWait) : spec.repairWait
         if Mutant.repairWaitSkipped.isPlanted { wait = .zero }
         let nodes = ([shard.primary] + shard.replicas).compactMap { view.state.nodes[$0] }

@@ -117,7 +117,7 @@ extension Planner {
     /// A primary that has lost its keys gets no new replica. With one it would take writes, and
     /// those would be lost if the operator then promoted the replica that still has the keys.
     private func lacksFollower(_ group: Layout.Group) -> Bool {
-        view.state.settings.requiresReplicas && !group.replicas.contains(where: mayFollowSoon)
+        view.state.requiresReplica(in: group.id) && !group.replicas.contains(where: mayFollowSoon)
             && !hasLostKeys(group)
     }
 
@@ -126,7 +126,7 @@ extension Planner {
         guard replica.isStaying else { return false }
         if let downFor = replica.downFor { return downFor < Layout.urgentWait }
         guard let impairment = view.state.ownImpairment(of: replica.id),
-            view.state.shards[replica.node.shard]?.isInSync(anyOf: [replica.id]) != true
+            view.state.shards[replica.node.shard]?.isActive(replica.id) != true
         else { return true }
         return Duration(between: impairment.noticedAt, and: view.wallMilliseconds)
             < Layout.urgentWait
@@ -143,7 +143,8 @@ extension Planner {
                 let others = group.staying.filter { !stopping.contains($0.id) }
                     .map { $0.id == group.primary.id || $0.node.promotion != .mustNot }
                 return group.members.contains { stopping.contains($0.id) }
-                    && maintenance.request.risk(leaving: others, in: view.state) != nil
+                    && maintenance.request.risk(leaving: others, of: group.id, in: view.state)
+                        != nil
             }
             let useless = layout.spares.filter { $0.node.promotion == .mustNot }.map(\.id)
             let excluded = stopping.union(useless)

@@ -136,7 +136,7 @@ extension Planner {
     /// is under maintenance.
     private func mayWaitForReplica(_ group: Layout.Group, giving count: Int) -> Bool {
         let keepsReplica = group.replicas.count { $0.inSync != nil } > count
-        return (keepsReplica || !view.state.settings.requiresReplicas)
+        return (keepsReplica || !view.state.requiresReplica(in: group.id))
             && group.members.allSatisfy(\.isUsable) && !group.hasMaintenance
     }
 

@@ -190,7 +190,7 @@ extension Planner {
         let followerCount = group.replicas.count {
             $0.inSync != nil && view.state.impairments[$0.id]?.cause != .fsyncOverdue
         }
-        return !view.state.settings.requiresReplicas || outage(of: group) != nil
+        return !view.state.requiresReplica(in: group.id) || outage(of: group) != nil
             || followerCount > 1 || bestSpare(for: group) != nil
     }
 

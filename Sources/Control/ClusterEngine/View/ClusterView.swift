@@ -125,9 +125,9 @@ package struct ClusterView: Sendable {
     }
 
     /// Whether the replica has all data of its primary: the log lists this very process of it as in
-    /// sync.
+    /// sync, and not as absent.
     package func isInSync(_ replica: NodeID, in shard: Shard) -> Bool {
-        shard.inSync.contains(InSyncMember(node: replica, boot: boot(of: replica, in: shard)))
+        shard.activeInSync.contains(InSyncMember(node: replica, boot: boot(of: replica, in: shard)))
     }
 
     /// Returns why the member, although alive, cannot do its work; nil if it is healthy or down.

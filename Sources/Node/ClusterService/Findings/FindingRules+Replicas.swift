@@ -175,7 +175,7 @@ extension FindingRules {
                 : ("apply the autopilot's plan to separate the copies", .only(Self.applyPlan))
         }
         let limit =
-            state.settings.requiresReplicas && spec.replicasPerShard < 2
+            state.requiresReplica(shard) && spec.replicasPerShard < 2
             ? "; writes need the only replica, so the autopilot cannot move it without a spare" : ""
         return ("add a spare on another host, or \(move)\(limit)", .only(Self.addNode))
     }
@@ -187,7 +187,7 @@ extension FindingRules {
         guard let zone = state.nodes[shard.primary]?.zone, !zone.isEmpty else { return [] }
         let near = shard.replicas.filter { state.nodes[$0]?.zone == zone }
         guard !near.isEmpty else { return [] }
-        let partner = exchangePartner(outside: zone)
+        let partner = state.requiresReplica(shard) ? nil : exchangePartner(outside: zone)
         return near.map { replica in
             var remedy = "add a node in another zone as a replica of the shard"
             var commands = attach(nil, to: shard)
@@ -212,10 +212,9 @@ extension FindingRules {
     /// other shard must have no member in `zone`, so that the swap does not put two of its members
     /// there.
     private func exchangePartner(outside zone: String) -> (replica: NodeID, shard: Shard)? {
-        // Offer no swap if writes need a replica, because both shards would refuse writes until
-        // their new replicas are in sync.
-        guard !state.settings.requiresReplicas else { return nil }
-        for shard in state.shards {
+        // Offer no swap with a shard whose writes need a replica, because it might refuse them, or
+        // lose its floor, until its new replica is in sync.
+        for shard in state.shards where !state.requiresReplica(shard) {
             guard let replica = shard.replicas.first(where: { view.health(of: $0) == .alive }),
                 (shard.replicas + [shard.primary]).allSatisfy({ state.nodes[$0]?.zone != zone })
             else { continue }

@@ -309,6 +309,11 @@ extension ChangePlan {
                 }
                 clauses.append("migration \(job.id) involves \(shard), and will fail")
             }
+            for receiver in part.receivers
+            where receiver.replicas.isEmpty && state.shards[receiver.shard]?.floor == .rising {
+                let name = "shard \(receiver.shard.short)"
+                clauses.append("\(name) will accept writes on only one node until it has a replica")
+            }
             warnings += clauses.map { .risk($0) }
         }
         for closure in state.closures(of: request.movingSlots.subtracting(request.slots)) {

@@ -73,7 +73,7 @@ struct ReceiverChoice {
             if shards.isEmpty { plan.blockers.append(.noReceiver(for: parts[index].shard)) }
             for var receiver in divide(slots, among: shards) {
                 reserve(byteCount * receiver.slots.count, at: receiver.shard, into: &plan)
-                if state.settings.requiresReplicas { addReplicas(to: &receiver, upTo: 1) }
+                if state.newShardsNeedReplica { addReplicas(to: &receiver, upTo: 1) }
                 parts[index].receivers.append(receiver)
             }
         }
@@ -137,7 +137,7 @@ struct ReceiverChoice {
         }
         let writable = serving.filter { state.writeRefusal(of: $0) == nil }
         if let best = spares.firstIndex(where: { $0.promotion != .mustNot }) {
-            let hasReplica = spares.count > 1 || !state.settings.requiresReplicas
+            let hasReplica = spares.count > 1 || !state.newShardsNeedReplica
             if hasReplica && byteCount <= rooms[spares[best].id] ?? .max || serving.isEmpty {
                 return [spares.remove(at: best).shard]
             }

@@ -277,7 +277,7 @@ extension ClusterView {
             return state.tombstones[node]?.mayReturn == true
         }
         guard member.shard == missed.shard else { return !health(of: node).isPresent }
-        return state.shards[member.shard]?.isInSync(anyOf: [node]) == false
+        return state.shards[member.shard]?.isActive(node) == false
     }
 }
 

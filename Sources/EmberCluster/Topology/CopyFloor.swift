@@ -1,0 +1,175 @@
+// How many copies a write of each shard needs, and the rules by which the log changes that number
+// (see "The floor of copies" in EmberCluster/DESIGN.md).
+
+/// The number of copies that a shard's writes need, as the log keeps it.
+///
+///     one → rising      the spec, or without one an operator, gives the shard two replicas
+///     rising → two      a replica is in sync
+///     two → unmet       the last replica is absent
+///     unmet → two       that replica is in sync again, or another one replaces it
+///     any → rising      an operator's removal or a recovery has left no replica in the in-sync set
+///     any → one         the shard should have fewer than two replicas
+///
+/// It is ``one`` unless the settings are `sync` and ``ClusterSettings/WithoutReplicas/auto``. With
+/// ``two`` and ``unmet``, ``Shard/inSync`` always has a replica.
+public enum CopyFloor: UInt8, Hashable, Sendable, CaseIterable {
+    /// The primary takes writes alone if no replica is in sync.
+    case one = 0
+    /// As ``one``, until a replica is in sync. Meanwhile the shard gets no slots.
+    case rising = 1
+    /// Every write is on the primary and on at least one replica.
+    case two = 2
+    /// As ``two``, but no replica of the in-sync set follows the primary, which therefore refuses
+    /// writes. Those replicas still have every acknowledged write, so they may be promoted.
+    case unmet = 3
+
+    /// Whether a write needs a replica.
+    public var needsReplica: Bool { self == .two || self == .unmet }
+}
+
+extension Shard {
+    /// The replicas that stay in the in-sync set only because of the floor; ascending.
+    public var absentReplicas: [NodeID] {
+        floor == .unmet ? inSync.map(\.node).filter { $0 != primary } : []
+    }
+
+    /// The in-sync set without the ``absentReplicas``: the members that writes wait for.
+    package var activeInSync: [InSyncMember] {
+        floor == .unmet ? inSync.filter { $0.node == primary } : inSync
+    }
+
+    /// Whether the node is in the in-sync set, and is not one of the ``absentReplicas``.
+    package func isActive(_ node: NodeID) -> Bool { activeInSync.contains { $0.node == node } }
+
+    /// Replaces the in-sync set. If that would take it below the floor, the other members stay
+    /// listed as absent, because no write is acknowledged without them from here on.
+    mutating func replaceInSync(by members: [InSyncMember]) {
+        let hasReplica = members.contains { $0.node != primary }
+        let keepsListed = floor.needsReplica && !hasReplica
+        inSync = keepsListed ? (members + inSync.filter { $0.node != primary }).sorted() : members
+        if floor.needsReplica { floor = keepsListed ? .unmet : .two }
+    }
+
+    /// Lets the primary take writes alone. The absent replicas leave the in-sync set in the same
+    /// entry, because they will lack those writes.
+    mutating func lowerFloor(to lower: CopyFloor) {
+        inSync = activeInSync
+        floor = lower
+    }
+
+    /// Suspends the floor until the next replica is in sync, if no replica is listed any more.
+    mutating func suspendFloorIfAlone() {
+        if floor.needsReplica, !hasOtherInSync { lowerFloor(to: .rising) }
+    }
+}
+
+extension ClusterState {
+    /// Whether the shard's primary must have a replica in sync before it takes a write.
+    public func requiresReplica(_ shard: Shard) -> Bool {
+        settings.requiresReplicas || shard.floor.needsReplica
+    }
+
+    /// As ``requiresReplica(_:)``. A shard that does not exist yet has no floor.
+    package func requiresReplica(in id: ShardID) -> Bool {
+        settings.requiresReplicas || shards[id]?.floor.needsReplica == true
+    }
+
+    /// Whether a spare needs a replica before it should serve slots.
+    package var newShardsNeedReplica: Bool {
+        settings.requiresReplicas || floorBasis == .spec(hasTwoReplicas: true)
+    }
+
+    /// Why the shard cannot get slots now: their writes would lack the second copy. Nil if it can.
+    package func refusal(ofSlotsFor id: ShardID) -> ClusterError? {
+        guard let floor = shards[id]?.floor, floor == .rising || floor == .unmet else { return nil }
+        let blocker = Blocker(
+            code: .noCandidate, subject: "shard:\(id)",
+            message: """
+                shard \(id.short) should have two replicas, so it gets slots only while a replica \
+                is in sync; add a replica, or wait until one is in sync
+                """)
+        return .blocked([blocker])
+    }
+
+    // MARK: Changes
+
+    /// What decides whether shards should have two replicas.
+    enum FloorBasis: Equatable {
+        case unused
+        case spec(hasTwoReplicas: Bool)
+        /// The replicas that operators have added and removed.
+        case requests
+    }
+
+    var floorBasis: FloorBasis {
+        guard settings.usesFloors else { return .unused }
+        return shapingSpec.map { .spec(hasTwoReplicas: $0.replicasPerShard >= 2) } ?? .requests
+    }
+
+    /// Brings the floors in line with the settings, the spec and the in-sync sets. Called after
+    /// each log entry.
+    ///
+    /// - Parameter former: The basis before the entry.
+    mutating func updateFloors(after former: FloorBasis) {
+        let basis = floorBasis
+        guard basis != .unused || former != .unused else { return }
+        for position in shards.indices {
+            let shard = shards[position]
+            let wantsTwo =
+                switch basis {
+                case .unused: false
+                case .spec(let hasTwoReplicas): hasTwoReplicas
+                case .requests where former == .requests: shard.floor != .one
+                // Operators take the shard over as it is.
+                case .requests: shard.floor.needsReplica || hasTwoReplicas(shard)
+                }
+            if !wantsTwo {
+                if shard.floor != .one { shards.update(shard.id) { $0.lowerFloor(to: .one) } }
+            } else if !shard.floor.needsReplica {
+                let floor: CopyFloor = hasTwoCopies(shard) ? .two : .rising
+                if floor != shard.floor { shards.update(shard.id) { $0.floor = floor } }
+            }
+        }
+    }
+
+    /// Raises the floor if operators have just given the shard its second replica.
+    mutating func noteAddedReplica(in id: ShardID) {
+        guard floorBasis == .requests, let shard = shards[id], shard.floor == .one,
+            hasTwoReplicas(shard)
+        else { return }
+        shards.update(id) { $0.floor = .rising }
+    }
+
+    /// Lowers the floor if the replicas that are left in the shard cannot meet it, or if operators
+    /// have asked for fewer than two.
+    mutating func noteRemovedReplica(in id: ShardID) {
+        let followsRequests = floorBasis == .requests
+        shards.update(id) { shard in
+            if followsRequests, shard.replicas.count < 2 { shard.lowerFloor(to: .one) }
+            shard.suspendFloorIfAlone()
+        }
+    }
+
+    /// Suspends the floor of each shard that a quorum recovery leaves with less than two copies.
+    mutating func suspendFloors(losing lost: [NodeID]) {
+        shards.updateAll { shard in
+            let left = shard.inSync.filter { !lost.contains($0.node) }
+            guard shard.floor != .one, left.count < 2 else { return }
+            // A lost primary is replaced by a failover, which needs the whole list.
+            if !lost.contains(shard.primary) { shard.inSync = left }
+            shard.floor = .rising
+        }
+    }
+
+    /// Whether two listed members have every write. A replica from the time of `async` may not,
+    /// until the switch is confirmed, and a primary that was lost with the quorum is no copy.
+    private func hasTwoCopies(_ shard: Shard) -> Bool {
+        shard.hasOtherInSync && pendingSwitch(of: shard.id) == nil
+            && processes[shard.primary]?.boot != .replaced
+    }
+
+    /// A member and the node that has taken over its address count as one replica.
+    private func hasTwoReplicas(_ shard: Shard) -> Bool {
+        shard.replicas.count { nodes[$0]?.address != NodeAddress.none } >= 2
+    }
+}
