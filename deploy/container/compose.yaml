@@ -1,4 +1,4 @@
-# Three shards of two nodes on one machine, with Prometheus and Grafana:
+# Two shards of three nodes on one machine, with Prometheus and Grafana:
 #
 #   docker build -t ember-cluster -f deploy/container/Dockerfile .
 #   docker compose -f deploy/container/compose.yaml up --wait
@@ -10,7 +10,6 @@ name: ember
 
 x-settings: &settings
   EMBER_FOUNDERS: node-1,node-2,node-3,node-4,node-5,node-6
-  EMBER_REPLICAS_PER_SHARD: "1"
   EMBER_BIND: 0.0.0.0
   EMBER_INSECURE_BIND: "yes"
 

@@ -1,11 +1,11 @@
 """The application of ledger.py, with redis-py as its client.
 
     python3 -m Tests.System.Kubernetes.application run   CLIENT HOST:PORT
-    python3 -m Tests.System.Kubernetes.application check CLIENT HOST:PORT [FROM UNTIL]
+    python3 -m Tests.System.Kubernetes.application check CLIENT HOST:PORT
 
-`run` writes the file `ledger` until it is stopped. `check` fails if an acknowledged write is lost,
-except between FROM and UNTIL (Unix seconds). Otherwise it deletes the application's keys, and
-prints a summary as JSON. The working directory has ca.crt, and the password of the user `app`.
+`run` writes the file `ledger` until it is stopped. `check` fails if an acknowledged write is lost.
+Otherwise it deletes the application's keys, and prints a summary as JSON. The working directory has
+ca.crt, and the password of the user `app`.
 """
 
 import contextlib
@@ -64,6 +64,19 @@ def delete_keys(client):
         client.insist(account, "DEL", f"account:{{{account}}}", f"entries:{{{account}}}")
 
 
+def longest_outage(finished):
+    """Other shards go on while one is down. So an outage begins with a request that fails, and ends
+    with the last failure before a second without any, in which the application asks every shard."""
+    longest = began = ended = 0
+    for previous, request in itertools.pairwise(finished):
+        if "reply" not in request:
+            if previous["at"] > ended + 1:
+                began = previous["at"]
+            ended = request["at"]
+            longest = max(longest, ended - began)
+    return longest
+
+
 def summary():
     """In seconds, the longest gap between writes to any shard, and the time with errors."""
     finished = [request for request in ledger.requests_in(LEDGER) if "at" in request]
@@ -71,10 +84,11 @@ def summary():
     errors = [each["at"] for each in finished if "reply" not in each]
     return {"writes": len(writes), "errors": len(errors),
             "longest_gap": round(max(b - a for a, b in itertools.pairwise(writes)), 2),
+            "longest_outage": round(longest_outage(finished), 2),
             "errors_lasted": round(errors[-1] - errors[0], 2) if errors else 0}
 
 
-def main(action, kind, address, *loss):
+def main(action, kind, address):
     host, port = address.split(":")
     client = Client(connect(kind, host, int(port)))
     if action == "run":
@@ -82,7 +96,7 @@ def main(action, kind, address, *loss):
         ledger.run(LEDGER, client)
         return
     with contextlib.redirect_stdout(sys.stderr):
-        faults = ledger.check(LEDGER, client, [(*loss, "0-16383")] if loss else [])
+        faults = ledger.check(LEDGER, client, [])
     if faults:
         sys.exit("\n".join(faults[:10]))
     delete_keys(client)

@@ -24,7 +24,9 @@ follow() { # heading [script]
 # Stages that run alone need the page's function `emberctl` too.
 follow Install '/^emberctl()/!d'
 
+# On a host with two cores, the machines have no room for the CPU requests of 13 pods.
 helm() {
+    [[ $1 != install || $2 != ember ]] || set -- "$@" --set resources.requests.cpu=100m
     [[ $1 != install || -z ${MORE_VALUES:-} ]] || set -- "$@" --set "$MORE_VALUES"
     command helm "$@"
 }
@@ -53,13 +55,13 @@ api() { # path [jq options] filter
         jq --exit-status "${@:2}" "$folder/reply"
 }
 
-is_sync() {
-    local durability
-    durability=$(api /v1/cluster/config -r .durability) || fail "cannot read the durability"
-    [[ $durability == sync ]]
-}
+# The number of pods of the three shards that were installed.
+pod_count() { echo $((3 * ($(<replicas) + 1))); }
 
-pod_ids() { kubectl get pod ember-{0..5} -o jsonpath='{.items[*].metadata.uid}' | tr ' ' '\n'; }
+pod_ids() {
+    seq --format ember-%g 0 $(($(pod_count) - 1)) |
+        xargs kubectl get pod -o jsonpath='{.items[*].metadata.uid}' | tr ' ' '\n'
+}
 
 # Prints the pod of the first primary that meets the condition.
 primary() { # [jq condition]
@@ -119,28 +121,21 @@ start_application() { # client of application.py, address
 }
 
 # With the default values, redis-py must hide a planned change from the application.
-start_for_planned_change() {
-    if is_sync; then
-        start_application cluster "$service:6379"
-    else
-        start_application default-cluster "$service:6379"
-    fi
-}
+start_for_planned_change() { start_application default-cluster "$service:6379"; }
 
 replies() { grep -cs reply ledger || [[ -e ledger ]] || echo 0; }
 has_replies() { (($(replies) > $1)); }
 await_writes() { await "the application writes" has_replies $(($(replies) + 300)); }
 
 check_ledger() {
-    "${launcher[@]}" python3 -m Tests.System.Kubernetes.application check \
-        "${client[@]}" "$@" >summary
+    "${launcher[@]}" python3 -m Tests.System.Kubernetes.application check "${client[@]}" >summary
 }
 
-stop_application() { # [times between which writes may be lost]
+stop_application() {
     await_writes
     kill "$application"
     wait "$application" || true
-    check "no acknowledged write is lost${1:+, except just before the fault}" check_ledger "$@"
+    check "no acknowledged write is lost" check_ledger
     note "    $(<summary)"
 }
 
@@ -150,7 +145,6 @@ expect() { check "$1" summary_has "$2"; } # claim, jq condition
 stop_after_planned_change() {
     await_health
     stop_application
-    # In `sync`, a shard refuses writes while its only replica restarts.
-    is_sync || expect "the application has seen no error" '.errors == 0'
+    expect "the application has seen no error" '.errors == 0'
     check "the other keys are unchanged" keys check
 }

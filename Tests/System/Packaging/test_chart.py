@@ -124,9 +124,28 @@ def test_a_bucket_gives_settings_that_nodes_know_and_only_nodes_get_its_secrets(
     assert "own-" not in json.dumps([objects["Job"], objects["Pod"]])
 
 
+@pytest.mark.parametrize("values, pods, replicas, durability, persistence", [
+    ({}, 9, "2", "sync", None),
+    ({"durability": "async"}, 9, "2", "async", None),
+    ({"founding": {"replicasPerShard": 0}}, 3, "0", "sync", None),
+    ({"settings": {"persistence": "none"}}, 9, "2", "async", "none"),
+    ({"settings": {"persistence": "none"}, "durability": "sync"}, 9, "2", "sync", "none"),
+    # What the changelog tells the users of `helm template` to pin.
+    ({"founding": {"replicasPerShard": 1}, "durability": "async"}, 6, "1", "async", None)])
+def test_a_new_cluster_is_safe_unless_the_values_say_otherwise(
+        render, values, pods, replicas, durability, persistence):
+    objects = render(**values)
+    found, hook = variables(objects), pod(objects, "Job")["containers"][0]["command"]
+    assert objects["StatefulSet"]["spec"]["replicas"] == pods
+    assert len(found["EMBER_FOUNDERS"].split(",")) == pods
+    assert found["EMBER_REPLICAS_PER_SHARD"] == hook[hook.index("--replicas-per-shard") + 1]
+    names = "REPLICAS_PER_SHARD", "DURABILITY", "PERSISTENCE"
+    assert [found.get(f"EMBER_{name}") for name in names] == [replicas, durability, persistence]
+
+
 def test_databases_are_one_shard_of_three_founders(render, helm):
     assert "EMBER_KEYSPACE" not in variables(render())
-    assert render()["StatefulSet"]["spec"]["replicas"] == 6
+    assert render()["StatefulSet"]["spec"]["replicas"] == 9
     objects = render(keyspace="databases", spares=1)
     found = variables(objects)
     assert (found["EMBER_KEYSPACE"], found["EMBER_REPLICAS_PER_SHARD"]) == ("databases", "2")
@@ -173,6 +192,9 @@ def test_rules_for_egress_keep_the_bus_and_dns_open(render):
 
 @pytest.mark.parametrize("values, message", [
     ({"archive": BUCKET | {"existingClaim": "shared"}}, "not both"),
+    ({"durability": "safe"}, "/durability"),
+    ({"settings": {"durability": "async"}}, "sets this itself"),
+    ({"replicasPerShard": 1}, "lower founding.shards or founding.replicasPerShard"),
     ({"sentinel": {"enabled": True}}, "need `keyspace: databases`"),
     ({"haproxy": {"enabled": True}}, "need `keyspace: databases`"),
     ({"external": {"firstNodePort": 30000}}, "need external.domain"),

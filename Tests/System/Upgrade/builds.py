@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 from typing import NamedTuple
 
-from Tests.System.Support.tools import Failure, execute, product
+from Tests.System.Support.tools import REPOSITORY, Failure, execute, product, run
 
 # Release 0.8.0. It is the last commit with the feature level before that of this build.
 PREVIOUS_RELEASE = "8a47e078"
@@ -34,6 +34,14 @@ def built_from(commit):
         raise Failure(f"the commit {commit} could not be built; see the error above")
     directory = pathlib.Path(result.stdout.strip())
     return Build(directory / "ember-node", directory / "emberctl")
+
+
+def previous_files(directory, *paths):
+    """Unpacks these paths of the previous release into the directory, and returns it."""
+    archive = directory / "previous.tar"
+    run("git", "-C", REPOSITORY, "archive", "--output", archive, PREVIOUS_RELEASE, *paths)
+    run("tar", "--extract", "--file", archive, "--directory", directory)
+    return directory
 
 
 def previous():

@@ -12,13 +12,20 @@ image:
 # failover, behind the Service FULLNAME-primary. Cannot be changed after installation.
 keyspace: slots
 
+# `sync`: a write is acknowledged when it is on the disks of its shard. `async`: replies wait for
+# neither disks nor replicas, so a failure can lose writes; use it for a cache. Defaults to `sync`,
+# or to `async` with `settings.persistence: none`. It applies only at installation. Afterwards, use
+# `emberctl config set durability=…`.
+durability: null
+
 # The initial size of the cluster, which is formed by shards * (1 + replicasPerShard) pods (the
 # founders). Cannot be changed after installation. To scale, use the top-level `shards`,
-# `replicasPerShard` and `spares`.
+# `replicasPerShard` and `spares`. An existing release keeps the size that it was founded with.
+# Tools that only render the chart, such as Argo CD, cannot look it up, so set both values for them.
 founding:
   # Defaults to 3, or to 1 with `keyspace: databases`.
   shards: null
-  # Defaults to 1, or to 2 with `keyspace: databases`, because a failover needs three nodes.
+  # Defaults to 2, so that each write is on two disks even while one pod is down.
   replicasPerShard: null
 
 # The desired size of the cluster: shards * (1 + replicasPerShard) + spares pods. Both values

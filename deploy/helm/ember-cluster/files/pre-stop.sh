@@ -28,8 +28,8 @@ request() { # option…
 # The Service stops sending new clients before the node stops taking them.
 sleep 3 &
 request --ttl "$1"
-# With `sync` and one replica, the shard refuses writes during any restart. The pod stops anyway, so
-# it accepts that, and still gets an orderly handover.
+# A shard refuses writes during this restart if it needs a replica and has no other one. The pod
+# stops anyway, so it accepts that, and still gets an orderly handover.
 if ((status != 0 && SECONDS < 10)) && [[ $output == *stops_writes* ]]; then
     request --ttl "$1" --override stops_writes
 fi

@@ -98,13 +98,48 @@ labels:
 {{ if eq (toString .Values.keyspace) "databases" }}true{{ end }}
 {{- end }}
 
+{{- /*
+The annotation that says how the existing cluster was founded, or nothing for a new cluster. An
+uninstall keeps the volumes, and a copy of the annotation on the Secret. `lookup` finds objects only
+in `helm install` and `helm upgrade`. Each call asks Kubernetes, so the answer is kept in the values.
+*/}}
+{{- define "ember.founded" -}}
+{{- if not (hasKey .Values "founded") }}
+{{- $name := include "ember.name" . }}
+{{- $holder := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if and (not $holder) (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) }}
+{{- $holder = lookup "v1" "Secret" .Release.Namespace (include "ember.authSecret" .) }}
+{{- end }}
+{{- $_ := set .Values "founded" (dig "metadata" "annotations" "ember-cluster/founding" "" $holder) }}
+{{- end }}
+{{- .Values.founded }}
+{{- end }}
+
+{{- /* One value of that annotation, or nothing. Takes the root and the name of the value. */}}
+{{- define "ember.foundedValue" -}}
+{{- $prefix := print (last .) "=" }}
+{{- range splitList "," (include "ember.founded" (first .)) }}
+{{- if hasPrefix $prefix . }}{{ trimPrefix $prefix . }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{- /* An annotation without a durability means `async`, as in the releases that had no such value. */}}
+{{- define "ember.foundedDurability" -}}
+{{ if include "ember.founded" . }}{{ include "ember.foundedValue" (list . "durability") | default "async" }}{{ end }}
+{{- end }}
+
+{{- define "ember.durability" -}}
+{{- $forNew := eq (toString .Values.settings.persistence) "none" | ternary "async" "sync" }}
+{{- .Values.durability | default (include "ember.foundedDurability" .) | default $forNew }}
+{{- end }}
+
 {{- define "ember.foundingShards" -}}
-{{ .Values.founding.shards | default (include "ember.hasDatabases" . | empty | ternary 3 1) | int }}
+{{ .Values.founding.shards | default (include "ember.foundedValue" (list . "founding.shards")) | default (include "ember.hasDatabases" . | empty | ternary 3 1) | int }}
 {{- end }}
 
 {{- define "ember.foundingReplicas" -}}
 {{- $given := .Values.founding.replicasPerShard }}
-{{- kindIs "invalid" $given | ternary (include "ember.hasDatabases" . | empty | ternary 1 2) $given | int }}
+{{- kindIs "invalid" $given | ternary (include "ember.foundedValue" (list . "founding.replicasPerShard") | default 2) $given | int }}
 {{- end }}
 
 {{- define "ember.founderCount" -}}
@@ -128,6 +163,7 @@ labels:
 {{- define "ember.founding" -}}
 founding.shards={{ include "ember.foundingShards" . }},founding.replicasPerShard={{ include "ember.foundingReplicas" . }},clusterDomain={{ .Values.clusterDomain }}
 {{- if include "ember.hasDatabases" . }},keyspace=databases{{ end }}
+{{- if eq (include "ember.durability" .) "sync" }},durability=sync{{ end }}
 {{- end }}
 
 {{- /* What the nodes, the hooks and the test pod share. */}}

@@ -37,6 +37,7 @@
   "announce-host" (print "$(POD_NAME)." $domain)
   "founders" (join "," $founders)
   "replicas-per-shard" (include "ember.foundingReplicas" .)
+  "durability" (include "ember.durability" .)
   "cluster-secret-file" "/etc/ember/auth/cluster-secret"
   "bootstrap-token-file" "/etc/ember/auth/bootstrap-token"
   "public-metrics" .Values.metrics.public

@@ -46,6 +46,18 @@ only in `helm install` and `helm upgrade`.
 {{- fail "the proxies support at most 32 pods; lower replicasPerShard or spares, or set haproxy.enabled=false" }}
 {{- end }}
 
+{{- with $founded := include "ember.founded" . }}
+{{- $durability := include "ember.foundedDurability" $ }}
+{{- if ne $durability (include "ember.durability" $) }}
+{{- fail (printf "the value `durability` applies only to a new cluster, and this one was founded with %s; remove the value, and run `emberctl config set durability=%s` in a pod" $durability $.Values.durability) }}
+{{- else if eq $founded (include "ember.founding" $) }}
+{{- else if $.Release.IsInstall }}
+{{- fail (printf "the claims data-%s-* hold an earlier cluster with other founders or another keyspace; install with %s, or delete these PersistentVolumeClaims and their data" $name $founded) }}
+{{- else }}
+{{- fail (printf "the founders and the keyspace of a cluster never change; keep %s, and set `shards` or `replicasPerShard` to scale the cluster" $founded) }}
+{{- end }}
+{{- end }}
+
 {{- if and (include "ember.hasDatabases" .) (ne (print (include "ember.foundingShards" .) "," (include "ember.shards" .)) "1,1") }}
 {{- fail "the keyspace databases has one shard; remove founding.shards and shards, and scale with replicasPerShard or spares" }}
 {{- end }}
@@ -60,21 +72,7 @@ only in `helm install` and `helm upgrade`.
 {{- fail "a cluster has at most 128 founders; lower founding.shards, and set `shards` to the desired total" }}
 {{- end }}
 
-{{- /* An uninstall keeps the volumes, and the Secret that says how their cluster was founded. */}}
-{{- if and .Release.IsInstall (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) }}
-{{- $secret := lookup "v1" "Secret" .Release.Namespace (include "ember.authSecret" .) }}
-{{- $founded := dig "metadata" "annotations" "ember-cluster/founding" "" $secret }}
-{{- if and $founded (ne $founded (include "ember.founding" .)) }}
-{{- fail (printf "the claims data-%s-* hold an earlier cluster with other founders or another keyspace; install with %s, or delete these PersistentVolumeClaims and their data" $name $founded) }}
-{{- end }}
-{{- end }}
-
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- $founded := dig "annotations" "ember-cluster/founding" "" .metadata }}
-{{- if and $founded (ne $founded (include "ember.founding" $)) }}
-{{- fail (printf "the founders and the keyspace of a cluster never change; keep %s, and set `shards` or `replicasPerShard` to scale the cluster" $founded) }}
-{{- end }}
-
 {{- /* `kubectl scale` does not change this number, so a pod that it has stopped may come back. */}}
 {{- $members := dig "annotations" "ember-cluster/pods" $nodes .metadata | int }}
 {{- range untilStep $members $nodes 1 }}

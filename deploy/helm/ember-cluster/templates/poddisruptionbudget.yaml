@@ -1,5 +1,5 @@
 {{- include "ember.addDefaults" . -}}
-# Any two pods may be a primary and its replica, so evictions take one at a time.
+# Any two pods may be members of one shard, which can spare only one, so evictions take one at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
