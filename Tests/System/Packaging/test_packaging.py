@@ -10,6 +10,7 @@ import pathlib
 import pytest
 
 from Tests.System.Support.tools import attempt, debian_package, require, run, run_visibly
+from Tests.System.Upgrade import builds
 
 HERE = pathlib.Path(__file__).parent
 UNIT = "ember@6379.service"
@@ -41,11 +42,23 @@ def test_the_unit_is_valid_and_exposes_little(package, tmp_path):
         UNIT)
 
 
-@pytest.mark.program("first-day")
-def test_a_first_day_with_the_package_and_the_manual(namespaces, package):
+@pytest.fixture
+def systemd(namespaces):
     if attempt("findmnt", "--types", "cgroup2").returncode != 0:
         pytest.skip("systemd needs version 2 of control groups")
+
+
+@pytest.mark.program("first-day")
+def test_a_first_day_with_the_package_and_the_manual(systemd, package):
     assert run_visibly(HERE / "first-day", package)
+
+
+@pytest.mark.program("access")
+def test_a_new_service_needs_credentials_and_an_upgraded_one_does_not(systemd, package, tmp_path):
+    source = builds.previous_files(tmp_path, "deploy", "openapi", ".github")
+    old = run(source / "deploy/debian/build", "--programs", builds.previous().program.parent,
+              "--version", "0.8.0", DEB_BUILD_OPTIONS="noautodbgsym").strip()
+    assert run_visibly(HERE / "access", old, package)
 
 
 @pytest.mark.program("image")
