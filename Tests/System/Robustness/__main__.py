@@ -22,9 +22,9 @@ from Tests.System.Robustness.trial import Trial
 
 # For each case of RuntimeMutant.swift, a mode in which it does harm, and the resulting failure.
 PLANTED_BUGS = {
-    "fdatasync-missing": (Mode("sync", "always"), "^durability:"),
-    "lease-too-long": (Mode("async", "everysec"), "^(linearizability|durability):"),
-    "event-repeated": (Mode("sync", "always"), "^events:"),
+    "fdatasync-missing": (Mode(), "^(durability|messages):"),
+    "lease-too-long": (Mode("async"), "^(linearizability|durability):"),
+    "event-repeated": (Mode(), "^events:"),
 }
 
 
@@ -32,8 +32,10 @@ def parse():
     parser = argparse.ArgumentParser("Tests/System/Robustness/run", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add, default = parser.add_argument, "by default %(default)s"
-    add("--durability", choices=("sync", "async"), default="sync", help=default)
-    add("--persistence", choices=("always", "everysec", "none"), default="always", help=default)
+    unset = "by default it is not set"
+    add("--durability", choices=("sync", "async"), help=unset)
+    add("--persistence", choices=("always", "everysec", "none"), help=unset)
+    add("--replicas", type=int, choices=(1, 2), default=2, help=f"of each shard; {default}")
     add("--keyspace", choices=("slots", "databases"), default="slots", help=default)
     add("--faults", type=int, default=100, metavar="N", help=default)
     add("--seed", type=int, default=int(time.time()), metavar="N",

@@ -190,6 +190,8 @@ KINDS = {
     "hanging-fsync": Kind(Harm.DISK, Scene.one, lambda _, nodes: nodes[0].host.hanging_fsync()),
     "stalled-disk": Kind(Harm.DISK, Scene.one, lambda _, nodes: nodes[0].host.stalled_disk(),
                          is_exclusive=True),
+    "full-disk": Kind(Harm.DISK, Scene.one, lambda _, nodes: nodes[0].host.full_disk(),
+                      is_exclusive=True),
     "pause": Kind(Harm.PAUSE, Scene.one, lambda _, nodes: nodes[0].suspended(), is_exclusive=True),
     "kill": Kind(Harm.KILL, Scene.one, kill, is_exclusive=True),
     "kill-shard": Kind(Harm.KILL, Scene.shard, kill, is_exclusive=True),

@@ -2,7 +2,8 @@
 
 Clients append unique numbers to lists, and read whole lists. So each read shows which writes have
 happened, and in which order. The last read of each list is an audit, which is made at the primary
-of a cluster that has recovered, while no client uses the list.
+of a cluster that has recovered, while no client uses the list. keys.py checks the other keys and
+the messages that go with each list.
 """
 
 import collections
@@ -46,6 +47,16 @@ class Operation:
     seen: tuple | None = None
     # The code of an error reply, which promises that nothing has happened.
     refusal: str | None = None
+    # The list as it was read after WATCH, if the transaction has succeeded.
+    watched: tuple | None = None
+    # The number that it stores in other keys than the list, or that a message announces.
+    value: int | None = None
+    # When its key expires, in Unix milliseconds.
+    deadline: int | None = None
+    # The values whose expiring keys an audit asks for.
+    asked: tuple = ()
+    # What it has read of other keys: both values of the pair, or each value with its deadline.
+    found: tuple | None = None
 
     @property
     def tag(self):
@@ -60,14 +71,21 @@ class Operation:
         return self.answered is not None and not self.refusal
 
     @property
+    def is_acknowledged_write(self):
+        is_write = self.appends or (self.value is not None and self.kind != "message")
+        return bool(is_write) and self.has_succeeded
+
+    @property
     def is_primary_read(self):
         return self.seen is not None and self.kind != "replica-read"
 
     def __str__(self):
-        request = " ".join(map(str, (self.kind, *self.appends)))
+        words = self.kind, *self.appends, self.value, self.deadline
+        request = " ".join(str(word) for word in words if word is not None)
         outcome = "no reply"
         if self.answered is not None:
-            reply = self.refusal or ("done" if self.seen is None else list(self.seen))
+            shown = self.found if self.seen is None else self.seen
+            reply = self.refusal or ("done" if shown is None else list(shown))
             outcome = f"after {(self.answered - self.called) * 1e3:.0f} ms {reply}"
         return (f"{time_of_day(self.called)} list {self.list_number}, client {self.client} "
                 f"at {self.node}: {request} -> {outcome}")
@@ -104,6 +122,8 @@ class ListHistory:
     def check_atomicity(self, read):
         if read.appends and read.seen[-len(read.appends):] != read.appends:
             raise Violation("atomicity", f"its own writes are not the last ones in {read}")
+        if read.watched is not None and read.seen != read.watched + read.appends:
+            raise Violation("atomicity", f"the list was {list(read.watched)} after WATCH in {read}")
         index = 0
         while index < len(read.seen):
             unit = self.writes[read.seen[index]].appends
@@ -143,17 +163,21 @@ class ListHistory:
                 yield f"{head} range {' '.join(elements)}\n"
 
 
+def by_list(operations):
+    lists = collections.defaultdict(list)
+    for operation in operations:
+        lists[operation.list_number].append(operation)
+    return lists.values()
+
+
 def check_history(operations, allowances, path):
     """Returns the number of lost writes. Without them, the history must be linearizable.
 
     The input of the linearizability checker is left at `path`.
     """
-    lists = collections.defaultdict(list)
-    for operation in operations:
-        lists[operation.list_number].append(operation)
     lost_count = 0
     with path.open("w") as file:
-        for history in map(ListHistory, lists.values()):
+        for history in map(ListHistory, by_list(operations)):
             lost = history.check_losses(allowances)
             history.check_reads()
             lost_count += len(lost)

@@ -15,8 +15,18 @@ STALL_SECONDS = 0.4, 0.8
 
 
 class Mode(NamedTuple):
-    durability: str
-    persistence: str
+    """None leaves a setting at its default."""
+
+    durability: str | None = None
+    persistence: str | None = None
+
+    def in_effect(self):
+        durability = self.durability or ("async" if self.persistence == "none" else "sync")
+        following = "always" if durability == "sync" else "everysec"
+        return Mode(durability, self.persistence or following)
+
+    def __str__(self):
+        return "{} with {}".format(*self.in_effect()) if any(self) else "default settings"
 
 
 class Harm(enum.Enum):
@@ -137,7 +147,9 @@ class Round(NamedTuple):
         shards = self.shards_of(primary)
         if any(members <= victims for members in shards):
             return True
-        fewest_copies = 2 if mode.durability == "sync" else 1
+        # A shard with one replica goes on writing without it.
+        has_floor = mode.durability == "sync" and all(len(members) > 2 for members in shards)
+        fewest_copies = 2 if has_floor else 1
         if primary not in victims or len(victims & set().union(*shards)) < fewest_copies:
             return False
         return self.has_changed_members(primary) or any(

@@ -24,7 +24,7 @@ class Recovery:
         """A shard may serve at first and stop later, so each gap between two writes counts."""
         self.seconds = now - self.began
         writes = [each for each in operations
-                  if each.called >= self.began and each.appends and each.has_succeeded]
+                  if each.called >= self.began and each.is_acknowledged_write]
         for tag in TAGS:
             answers = [each.answered for each in writes if each.tag == tag]
             times = sorted([self.began, *answers, now])

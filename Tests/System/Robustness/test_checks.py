@@ -9,7 +9,9 @@ import pytest
 from Tests.System.Robustness.events import check_delivery, check_events
 from Tests.System.Robustness.faults import KINDS, claim_victims, schedule
 from Tests.System.Robustness.history import (
-    LONG_RUN_FAULTS, TAGS, Operation, Violation, check_history, check_jobs, check_progress)
+    LONG_RUN_FAULTS, TAGS, WALL_CLOCK_OFFSET, Operation, Violation, check_history, check_jobs,
+    check_progress)
+from Tests.System.Robustness.keys import check_keys
 from Tests.System.Robustness.losses import Allowance, Fault, Harm, Mode, Round
 from Tests.System.Robustness.recovery import SERVING_SECONDS, Recovery
 
@@ -52,6 +54,7 @@ def test_unanswered_writes_may_happen_or_not_and_replicas_may_lag(check):
     ("atomicity", [write(1, 1, 2), replica_read(2, 1), read(3, 1, 2)]),
     ("atomicity", [write(1, 1, 2), write(1, 3), read(2, 1, 3, 2)]),
     ("atomicity", [write(1, 1, 2, seen=(1, 2, 3)), write(1, 3), read(2, 1, 2, 3)]),
+    ("atomicity", [write(1, 1), write(2, 2, watched=(), seen=(1, 2)), read(3, 1, 2)]),
     ("order", [write(1, 1), write(2, 2), replica_read(3, 2), read(4, 1, 2)]),
 ])
 def test_a_wrong_history_is_found(check, rule, history):
@@ -71,6 +74,87 @@ def test_an_allowance_excuses_nothing_but_its_losses(check):
     ):
         with pytest.raises(Violation, match=f"^{rule}:"):
             check(history, allowance)
+
+
+def store(at, value, kind="mset", **outcome):
+    return Operation(0, 1, "primary", kind, at, value=value, **{"answered": at + 0.01} | outcome)
+
+
+def look(at, *found, kind="mget"):
+    return Operation(0, 2, "primary", kind, at, at + 0.01, found=found)
+
+
+def unix_ms(moment):
+    return int((moment + WALL_CLOCK_OFFSET) * 1e3)
+
+
+NEAR, FAR = unix_ms(2), unix_ms(1_000)
+SHORT, LONG = store(1, 1, "short-expiry", deadline=NEAR), store(1, 2, "long-expiry", deadline=FAR)
+
+
+def deadlines(at, *found):
+    return look(at, *found, kind="expiry-audit")
+
+
+def message(at, element):
+    return store(at, element, "message", answered=at)
+
+
+def check_other_keys(history, *allowances, durability="sync"):
+    check_keys([history], allowances, Mode(durability))
+
+
+@pytest.mark.parametrize("history", [
+    [look(0, None, None), store(1, 1), store(1, 2), look(2, 1, 1)],
+    [store(1, 1), store(2, 2, answered=None), look(3, 1, 1), store(4, 3), look(5, 2, 2)],
+    [store(1, 1), store(2, 2), look(3, 1, 1, kind="replica-mget")],
+    [SHORT, LONG, deadlines(1.5, (1, NEAR), (2, FAR)), deadlines(5, (2, FAR))],
+    [store(1, 2, "long-expiry", deadline=FAR, answered=None), deadlines(5)],
+    [write(1, 1, answered=None), read(2), message(3, 1), replica_read(4), read(5, 1)],
+])
+def test_other_keys_and_messages_may_do_what_the_manual_allows(history):
+    check_other_keys(history)
+
+
+LOSSES = [
+    ("durability", [store(3, 1), look(7, None, None)]),
+    ("durability", [store(1, 1), store(3, 2, "pair-transaction"), look(7, 1, 1)]),
+    ("durability", [store(1, 1), store(3, 2, answered=None), look(4, 2, 2), look(7, 1, 1)]),
+    ("durability", [store(3, 2, "long-expiry", deadline=FAR), deadlines(7)]),
+    ("messages", [write(3, 1, answered=None), message(4, 1), read(7)]),
+]
+
+
+@pytest.mark.parametrize("rule, history", LOSSES + [
+    ("atomicity", [store(1, 1), store(2, 2), look(2, 2, 1, kind="replica-mget")]),
+    ("origin", [store(1, 1, refusal="NOREPLICAS"), look(2, 1, 1)]),
+    ("origin", [deadlines(1, (7, FAR))]),
+    ("origin", [write(1, 1, refusal="EXECABORT"), message(2, 1)]),
+    ("expiry", [LONG, deadlines(5, (2, -1))]),
+    ("expiry", [LONG, deadlines(5, (2, FAR + 1))]),
+    ("expiry", [SHORT, deadlines(5, (1, NEAR))]),
+    ("messages", [write(1, 1, answered=None), message(2, 1), read(3), read(4, 1)]),
+])
+def test_a_wrong_key_or_message_is_found(rule, history):
+    with pytest.raises(Violation, match=f"^{rule}:"):
+        check_other_keys(history)
+
+
+@pytest.mark.parametrize("rule, history", LOSSES)
+def test_only_an_allowance_for_their_time_excuses_other_losses(rule, history):
+    check_other_keys(history, Allowance({TAGS[0]}, since=2, began=5, until=6, reason=""))
+    with pytest.raises(Violation, match=f"^{rule}:"):
+        check_other_keys(history, Allowance({TAGS[0]}, since=5, began=5, until=6, reason=""))
+
+
+def test_with_async_a_message_promises_nothing():
+    check_other_keys([write(1, 1, answered=None), message(2, 1), read(3)], durability="async")
+
+
+def test_the_default_is_the_mode_that_allows_no_loss():
+    assert Mode().in_effect() == ("sync", "always")
+    assert Mode("async").in_effect() == ("async", "everysec")
+    assert Mode(persistence="none").in_effect() == ("async", "none")
 
 
 def is_excused(mode, faults, deposed, age=0, node="primary", before=BOTH, after=BOTH):
@@ -115,6 +199,8 @@ def is_excused(mode, faults, deposed, age=0, node="primary", before=BOTH, after=
     ("sync everysec", {Harm.STALLS: BOTH, Harm.POWER: BOTH}, set(), 3, True),
     ("sync everysec", {Harm.STALLS: BOTH, Harm.POWER: BOTH}, set(), 4, False),
     ("sync none", {Harm.KILL: {"primary", "other"}}, PRIMARY, 0, False),
+    ("sync always", {Harm.PAUSE: REPLICA, Harm.POWER: PRIMARY}, set(), 0, False),
+    ("sync everysec", {Harm.PAUSE: REPLICA, Harm.POWER: PRIMARY}, set(), 0, True),
     ("async none", {Harm.KILL: BOTH}, set(), 100, True),
     ("async none", {Harm.KILL: PRIMARY}, PRIMARY, 0, False),
 ])

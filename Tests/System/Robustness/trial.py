@@ -16,10 +16,14 @@ from Tests.System.Robustness.clients import Workload
 from Tests.System.Robustness.events import (
     Watcher, check_delivery, check_events, has_caught_up, latest_events)
 from Tests.System.Robustness.faults import KINDS, Scene, claim_victims, schedule
-from Tests.System.Robustness.history import Violation, check_history, check_jobs, check_progress
+from Tests.System.Robustness.history import (
+    Violation, by_list, check_history, check_jobs, check_progress)
+from Tests.System.Robustness.keys import check_keys
 from Tests.System.Robustness.losses import Fault, Harm, Round
 from Tests.System.Robustness.recovery import Recovery
 
+NODE_COUNT = 6
+SPEC = "/v1/cluster/spec"
 RECOVERY_SECONDS = 60
 # The watcher pauses between its requests, so it gets this time for the last events.
 WATCHER_LAG_SECONDS = 30
@@ -44,9 +48,10 @@ def first_unmet(conditions):
 
 class Trial:
     def __init__(self, program, mode, options, planted_bug=None):
-        self.mode = mode
+        self.settings = mode
+        self.mode = mode.in_effect()
         self.options = options
-        self.title = (f"seed {options.seed}, {mode.durability} with {mode.persistence}, "
+        self.title = (f"seed {options.seed}, {mode}, replicas {options.replicas}, "
                       f"keyspace {options.keyspace}")
         if planted_bug:
             self.title += f", with the planted bug {planted_bug}"
@@ -56,10 +61,15 @@ class Trial:
         # A node would notice that flushed writes are missing, and refuse to serve its keys.
         # It is the check of the history that must find the planted bug.
         settings = {"repair_keys": True} if planted_bug else {}
-        self.cluster = HostedCluster(2, replicas=2, program=program, keyspace=options.keyspace,
-                                     persistence=mode.persistence, log_directory=self.directory,
-                                     **settings)
+        if mode.persistence:
+            settings["persistence"] = mode.persistence
+        self.cluster = HostedCluster(
+            NODE_COUNT // (options.replicas + 1), options.replicas, program=program,
+            keyspace=options.keyspace, durability=mode.durability, log_directory=self.directory,
+            **settings)
         self.counts = collections.Counter()
+        # The number of faults, by how many replicas their shard had.
+        self.counts_by_replicas = collections.Counter()
         # The name of the fault, by the id of each of these operations that has not ended yet.
         self.jobs = {}
         self.successes = collections.Counter()
@@ -75,8 +85,7 @@ class Trial:
         report(self.title)
         with self.cluster as cluster:
             cluster.timeline.note(self.title)
-            cluster.configure(durability=self.mode.durability)
-            cluster.wait()
+            self.check_mode()
             self.nodes = {member["id"]: cluster.at(address)
                           for address, member in cluster.members().items()}
             self.workload = Workload(cluster.nodes, self.options.keyspace, self.options.seed)
@@ -93,6 +102,14 @@ class Trial:
             finally:
                 self.save()
 
+    def check_mode(self):
+        """Nodes without a disk found an `async` cluster, so only they need other settings."""
+        if self.settings == ("sync", "none"):
+            self.cluster.configure(durability="sync", sync_without_replicas="auto")
+            self.cluster.wait()
+        if (found := self.cluster.get("/v1/cluster/config")["durability"]) != self.mode.durability:
+            raise Failure(f"with {self.settings}, the durability of the cluster is {found}")
+
     def play_rounds(self):
         options, names = self.options, self.names
         if not names:
@@ -102,6 +119,7 @@ class Trial:
             report(f"round {number}, after {self.counts.total()} faults: {', '.join(hand)}")
             self.play_round(number, hand, random.Random(f"{options.seed} round {number}"))
             self.lower_lease()
+            self.restore_replicas()
             if self.counts.total() >= options.faults:
                 return
         raise Violation("progress", f"only {self.counts.total()} faults could be injected")
@@ -116,13 +134,14 @@ class Trial:
         writes = list(self.workload.last_writes.values())
         scene = wait_until(whole_scene, "a leader", RECOVERY_SECONDS)
         faults = self.inject(names, scene)
+        self.counts_by_replicas[len(scene.members) - 1] += len(faults)
         self.await_recovery(f"round {number} ({', '.join(names)})")
         operations = self.audit(self.workload.begin_new_lists())
         wait_until(self.collect_failovers, "the records of the failovers", RECOVERY_SECONDS)
         self.collect_jobs()
         shards = wait_until(self.cluster.shards, "the members of the shards", RECOVERY_SECONDS)
         served = collections.defaultdict(set)
-        for write in writes + [each for each in operations if each.appends and each.has_succeeded]:
+        for write in writes + [each for each in operations if each.is_acknowledged_write]:
             served[write.node].add(write.tag)
         deposed = {node for key, node in self.failovers.items() if key not in known_failovers}
         played = Round(faults, served, deposed, time.monotonic(),
@@ -130,10 +149,29 @@ class Trial:
         for allowance in played.allowances(self.mode):
             self.cluster.timeline.note(str(allowance))
             self.allowances.append(allowance)
-        check_history(operations, self.allowances, self.directory / "history.txt")
+        self.check(operations)
         self.event_samples.append(latest_events(generator.choice(self.cluster.nodes)))
         # The watcher may not have reached the last sample yet.
         check_events(self.watcher.segments, self.event_samples[-2:])
+
+    def check(self, operations):
+        """Returns the number of lost elements of lists."""
+        lost_count = check_history(operations, self.allowances, self.directory / "history.txt")
+        check_keys(by_list(operations), self.allowances, self.mode)
+        return lost_count
+
+    def restore_replicas(self):
+        """After a change of the spec, most rounds would have another number of replicas than the
+        run has asked for. The autopilot goes back while the next rounds run."""
+        def restore():
+            if cluster.get(f"{SPEC}?consistency=linearizable")["replicas_per_shard"] != replicas:
+                cluster.call("PATCH", SPEC, {"shards": shards, "replicas_per_shard": replicas})
+                cluster.timeline.note(f"the spec has {shards} shards of {replicas + 1} again")
+            return True
+
+        cluster, replicas = self.cluster, self.options.replicas
+        shards = NODE_COUNT // (replicas + 1) if cluster.keyspace == "slots" else 1
+        wait_until(restore, "the former number of replicas in the spec", RECOVERY_SECONDS)
 
     def lower_lease(self):
         """By itself, the cluster would keep a raised lease for many minutes, and few rounds would
@@ -264,7 +302,7 @@ class Trial:
         """A later fault may have damaged the lists of an earlier round."""
         operations = self.audit(range(self.workload.begin_new_lists().stop))
         self.workload.close()
-        self.lost_count = check_history(operations, self.allowances, self.directory / "history.txt")
+        self.lost_count = self.check(operations)
         check_progress(operations, self.workload.kinds, least=2 * self.counts.total())
         self.collect_jobs()
         check_jobs(self.successes, [name for name in JOB_FAULTS if name in self.names],
@@ -294,6 +332,9 @@ class Trial:
         return "\n  ".join((
             f"{self.title}: no violation",
             f"{self.counts.total()} faults: {listed(self.counts)}",
+            "the shard that they aimed at had " + ", ".join(
+                f"{replicas} replicas in {count}"
+                for replicas, count in sorted(self.counts_by_replicas.items())),
             " and ".join(f"{self.successes[name]} of {self.counts[name]} {name}s"
                          for name in JOB_FAULTS) + " have succeeded",
             f"{len(self.failovers)} failovers",
