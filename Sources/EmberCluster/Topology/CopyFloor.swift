@@ -7,7 +7,7 @@
 ///     rising → two      a replica is in sync
 ///     two → unmet       the last replica is absent
 ///     unmet → two       that replica is in sync again, or another one replaces it
-///     any → rising      an operator's removal or a recovery has left no replica in the in-sync set
+///     any → rising      an operator's removal or a recovery has left no replica in sync
 ///     any → one         the shard should have fewer than two replicas
 ///
 /// It is ``one`` unless the settings are `sync` and ``ClusterSettings/WithoutReplicas/auto``. With
