@@ -13,16 +13,21 @@
 #include "failover.pml"
 #include "migration.pml"
 
-// The two properties.
+// The three properties.
 #define forAll(claim) (claim(0) && claim(1) && (NODES < 3 || claim(NODES - 1)))
 #define serverCount (serves(0) + serves(1) + (NODES > 2 && serves(NODES - 1)))
-#define mustHaveWrite(n) (serves(n) || primaryOf(decided, decided.owner) == n)
+#define mustHaveWrite(n) \
+    (serves(n) || primaryOf(decided, decided.owner) == n && !node[n].isDamaged)
 #define keepsWrite(n) (node[n].hasWrite || !mustHaveWrite(n))
+#define copyCount (node[0].hasWrite + node[1].hasWrite + (NODES > 2 && node[NODES - 1].hasWrite))
+#define needsTwoCopies (HAS_FLOOR && !FLOOR_CHANGES && !LOSES_KEYS && client.phase == ACKNOWLEDGED)
 
 #define ONE_SERVER (serverCount <= 1)
 #define NO_LOST_WRITE (client.phase != ACKNOWLEDGED || forAll(keepsWrite))
+#define FLOOR_KEPT \
+    ((decided.floor == ONE || hasReplica(decided)) && (!needsTwoCopies || copyCount >= 2))
 
-// A model in which nothing happens has both properties too. So the search reports these goals.
+// A model in which nothing happens has these properties too. So the search reports these goals.
 #define owningPrimary primaryOf(decided, decided.owner)
 #define isServed serves(owningPrimary)
 #define isInherited (isServed && client.phase == ACKNOWLEDGED && client.server != owningPrimary)
@@ -36,6 +41,7 @@ proctype Observer() {
     :: d_step {
             CHECKS_NO_LOST_WRITE && !NO_LOST_WRITE -> printf("violated: NO_LOST_WRITE\n"); assert(0)
        }
+    :: d_step { CHECKS_FLOOR_KEPT && !FLOOR_KEPT -> printf("violated: FLOOR_KEPT\n"); assert(0) }
     :: goal("failover", isServed && decided.primary != 0)
     :: goal("failback", isServed && decided.primary == 0 && entry[1].primary != 0 && committed > 1)
     :: goal("second-leader", isServed && decided.primary != 0 && leader.isSecond)
@@ -43,6 +49,10 @@ proctype Observer() {
     :: goal("inherited-write", isInherited && decided.owner == SOURCE)
     :: goal("smaller-set", client.phase == ACKNOWLEDGED && !node[1].hasWrite && serves(0))
     :: goal("rejoined-successor", isInherited && !contains(entry[1].inSync, decided.primary))
+    :: goal("absent-successor", isInherited && entry[1].floor == UNMET && entry[1].primary == 0)
+    :: goal("floor-met-again", isServed && entry[1].floor == UNMET && decided.floor == TWO)
+    :: goal("raised-floor", isServed && entry[1].floor == ONE && decided.floor != ONE)
+    :: goal("outlived-keys", isInherited && node[client.server].isDamaged)
     :: goal("moved-write", isMoved)
     :: goal("move-and-failover", isMoved && decided.primary != 0)
     :: goal("move-and-restart", isMoved && decided.named[TARGET] > 0)
@@ -56,6 +66,7 @@ proctype Node(byte n) provided (isRunning) {
     :: step(applyEntry(n))
     :: step(restart(n, 0))
     :: step(restart(n, node[n].applied))
+    :: step(loseKeys(n))
     :: step(executeWrite(n))
     :: step(acknowledgeWrite(n))
 #if MOVES
@@ -100,6 +111,8 @@ proctype Cluster() provided (isRunning) {
     :: step(commitEntry())
     :: step(electLeader())
     :: step(appendInSync())
+    :: step(lowerFloor())
+    :: step(raiseFloor())
     :: step(beginAttempt())
     :: step(giveUpAttempt())
 #if MOVES
@@ -116,6 +129,7 @@ init {
     byte n;
     atomic {
         entry[0].inSync = EVERYBODY;
+        entry[0].floor = (HAS_FLOOR -> TWO : ONE);
         entry[0].owner = SOURCE;
         for (n : 0 .. NODES - 1) { run Node(n) }
         for (n : 0 .. MEMBERS - 1) { run Member(n) }

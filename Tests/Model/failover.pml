@@ -14,6 +14,7 @@ inline beginAttempt() {
 inline endAttempt() {
     for (i : 0 .. MEMBERS - 1) { leader.answerBoot[i] = 0 }
     leader.answers = (BUG_OLD_REPORT_COUNTS -> leader.answers : 0);
+    leader.damaged = 0;
     leader.isDeciding = false
 }
 
@@ -54,6 +55,7 @@ inline reportQuiesced(n) {
     :: else
     fi;
     leader.answers = leader.answers | only(n);
+    leader.damaged = (leader.damaged & ~only(n)) | (node[n].isDamaged -> only(n) : 0);
     leader.answerBoot[n] = node[n].boot;
     printf("node %d reports to the leader\n", n)
 }
@@ -68,9 +70,14 @@ inline reportQuiesced(n) {
 
 // The code prefers the member with the most data. In `sync` every member of the set must be safe,
 // so the model tries them all. The primary is a candidate only as a new process.
-// Code: Judged.verdict, FailoverPlan.successor
+// If all listed members have lost their keys, the shard waits for an operator.
+// Code: Judged.verdict, FailoverPlan.successor, FailoverPlan.damaged
+#define intact (leader.answers & ~leader.damaged)
+#define takesAnybody \
+    (BUG_ANY_REPLICA_PROMOTED \
+        || BUG_STALE_REPLICA_PROMOTED && (decided.inSync & ~leader.damaged) == 0)
 #define isFit(n) \
-    (contains(leader.answers, n) && (contains(decided.inSync, n) || BUG_ANY_REPLICA_PROMOTED) \
+    (contains(intact, n) && (contains(decided.inSync, n) || takesAnybody) \
         && (n != decided.primary || leader.answerBoot[n] != decided.named[REPLICATED]))
 
 // An entry from before the attempt may still remove the successor from the in-sync set. The paused
@@ -86,7 +93,8 @@ inline appendFailover(n, kept) {
         isSetDecided ->
     appendPrimary(REPLICATED, leader.answerBoot[n]);
     newest.primary = n;
-    newest.inSync = (decided.inSync & leader.answers & kept) | only(n);
+    j = (decided.inSync & intact & kept) | only(n);
+    replaceInSync(j, BUG_FAILOVER_BELOW_FLOOR);
     leader.answers = 0;
     endAttempt();
     printf("entry %d makes node %d the primary\n", appended, n)

@@ -6,6 +6,7 @@
 inline copyTopology(to, from) {
     to.primary = from.primary;
     to.inSync = from.inSync;
+    to.floor = from.floor;
     to.since[REPLICATED] = from.since[REPLICATED];
     to.since[LONE] = from.since[LONE];
     to.named[REPLICATED] = from.named[REPLICATED];
@@ -36,7 +37,7 @@ inline commitEntry() {
     committed < appended ->
     committed++;
     if
-    :: proposal.members == decided.inSync || !isOfPrimary(decided) ->
+    :: proposal.members == activeSet(decided) || !isOfPrimary(decided) ->
         proposal.members = 0;
         proposal.since = 0
     :: else
@@ -86,8 +87,9 @@ inline applyEntry(n) {
             extendStream(n)
         :: else
         fi
-    :: else -> node[n].asked = (node[n].asked == view(n).inSync -> 0 : node[n].asked)
+    :: else -> node[n].asked = (node[n].asked == activeSet(view(n)) -> 0 : node[n].asked)
     fi;
+    client.phase = (holdsReply(n) && lacksReplicas(n) -> CLOSED : client.phase);
     printf("node %d applies entry %d\n", n, node[n].applied)
 }
 
@@ -103,6 +105,18 @@ inline restart(n, index) {
     node[n].applied = index;
     node[n].hasWrite = node[n].hasWrite && !(BUG_DISK_IGNORES_FSYNC && decided.inSync == only(n));
     printf("node %d crashes, and restarts at entry %d\n", n, node[n].applied)
+}
+
+// The process ends, and the next one finds its append-only log missing or damaged.
+// Code: ReplicatedStore.isDamaged
+inline loseKeys(n) {
+    LOSES_KEYS && restartCount < RESTARTS ->
+    restartCount++;
+    endRole(n);
+    node[n].boot++;
+    node[n].hasWrite = false;
+    node[n].isDamaged = true;
+    printf("node %d crashes, and restarts without its keys\n", n)
 }
 
 // A primary without replicas needs no failover after a restart.

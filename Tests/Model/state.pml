@@ -16,10 +16,16 @@
 #define contains(set, n) (((set) & only(n)) != 0)
 #define shardOf(n) ((n) < MEMBERS -> REPLICATED : LONE)
 
+// The values of `CopyFloor`. Its case `rising` behaves like ONE.
+#define ONE 0
+#define TWO 1
+#define UNMET 2
+
 // The cluster's state after an entry of the log.
 typedef Topology {
     byte primary;   // of the replicated shard
     byte inSync;    // of the replicated shard, with its primary
+    byte floor;     // of the replicated shard
     byte since[2];  // the entry that gave each shard its primary
     byte named[2];  // the boot that may act as that primary
     byte owner;     // the shard that has the slot
@@ -34,6 +40,11 @@ byte appended;
 #define decided entry[committed]
 #define newest entry[appended]
 #define primaryOf(topology, shard) (shard == LONE -> LONE_NODE : topology.primary)
+#define hasReplica(topology) (topology.inSync != only(topology.primary))
+
+// The members that writes wait for. With an unmet floor, the others are listed but absent.
+// Code: Shard.activeInSync
+#define activeSet(topology) (topology.floor == UNMET -> only(topology.primary) : topology.inSync)
 
 // A lease request and its grant. Both stay in the network, and can arrive any number of times.
 typedef LeaseRequest {
@@ -46,6 +57,7 @@ typedef NodeState {
     byte boot;
     byte history;   // `since` of the primary that its keys are from
     bool hasWrite;
+    bool isDamaged; // whether its append-only log is missing or damaged
 
     // In memory.
     byte applied;
@@ -65,6 +77,12 @@ byte restartCount;
 #define sinceAt(n) view(n).since[shardOf(n)]
 #define leads(n) (primaryOf(view(n), shardOf(n)) == n && view(n).named[shardOf(n)] == node[n].boot)
 
+// A primary refuses writes, and gives its held replies up, while the floor is not met.
+// Code: ShardMember.nextRule
+#define lacksReplicas(n) \
+    (n != LONE_NODE && view(n).floor != ONE && activeSet(view(n)) == only(n) \
+        && !BUG_ABSENT_REPLICA_NOT_NEEDED)
+
 // No other node can replace the lone one, so the model lets it have a lease at all times.
 // Code: ClusterEngine.leaseDeadline, ServingGate.holdsLease, RoutingSnapshot.isHeld
 #define holdsLease(n) (leads(n) && !node[n].isPaused && (n == LONE_NODE || node[n].lease > 0))
@@ -76,6 +94,7 @@ typedef LeaderState {
     byte leaseEnd;            // ticks until no lease of the replicated shard can be left
     bool isDeciding;          // whether an attempt at a failover is under way
     byte answers;             // the members that have reported in this attempt
+    byte damaged;             // those of them that have reported a damaged log
     byte answerBoot[MEMBERS]
 }
 
