@@ -59,7 +59,7 @@ def recover(cluster, ledger):
 
 def test_a_dying_primary_is_replaced_by_its_only_replica(size):
     trials, waits = size(20, 4), []
-    with HostedCluster(1, 1, spares=1, durability="sync") as cluster, \
+    with HostedCluster(1, 1, spares=1) as cluster, \
             lossless_writes(cluster, keys=KEYS[:1]) as [ledger]:
         for trial in range(trials):
             primary = cluster.single_out(recover(cluster, ledger))
@@ -75,9 +75,8 @@ def test_a_dying_primary_is_replaced_by_its_only_replica(size):
 
 def test_two_replicas_outlive_any_dying_machine(size):
     waits = []
-    with HostedCluster(1, 2, durability="sync") as cluster, \
+    with HostedCluster(1, 2) as cluster, \
             lossless_writes(cluster, keys=KEYS[:1]) as [ledger]:
-        cluster.configure(sync_without_replicas="auto")
         for trial in range(size(20, 4)):
             primary = recover(cluster, ledger)
             replica = next(node for node in cluster.nodes if node is not primary)
@@ -94,7 +93,7 @@ def test_two_replicas_outlive_any_dying_machine(size):
 
 
 def test_a_lost_replica_stalls_writes_for_about_a_second(size):
-    with HostedCluster(1, 1, spares=1, durability="sync") as cluster, \
+    with HostedCluster(1, 1, spares=1) as cluster, \
             lossless_writes(cluster, keys=KEYS[:1], timeout=5) as [ledger]:
         for trial in range(size(10, 2)):
             primary = recover(cluster, ledger)
