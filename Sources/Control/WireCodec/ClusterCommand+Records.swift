@@ -39,9 +39,7 @@ extension ClusterCommand {
                 writer.value(founder)
                 writer.value(address)
                 writer.value(level)
-                guard lease != nil || durability != nil else { return }
-                writer.leaseLength(lease ?? ClusterSettings.defaultLeaseLength)
-                writer.tagged(1, durability)
+                writer.firstSettings(lease: lease, durability: durability)
             }
         case .raiseLevel(let level, let seen):
             writer.record(kind: 33) { writer in
@@ -161,6 +159,17 @@ extension ClusterCommand {
             self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
         default: self = try Self(jobUpdate: kind, from: &reader)
         }
+    }
+}
+
+extension WireWriter {
+    /// Writes the end of the entry `found`. The lease length is optional only without a tail.
+    fileprivate mutating func firstSettings(
+        lease: Duration?, durability: ClusterSettings.Durability?
+    ) {
+        guard lease != nil || durability != nil else { return }
+        leaseLength(lease ?? ClusterSettings.defaultLeaseLength)
+        tagged(1, durability)
     }
 }
 
