@@ -24,6 +24,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     private var goal: (end: UInt64, heard: Instant)?
     /// How many bytes of writes this replica has discarded because its new primary lacks them.
     package private(set) var givenUp: UInt64 = 0
+    /// See ``Replicator/acknowledgedEnds``.
+    var acknowledgedEnds: [StreamPosition] = []
     /// Bytes of the copy that this link has brought.
     package private(set) var copiedBytes = 0
     /// Whether a full copy may replace this replica's data. False during a failover, because that
@@ -110,7 +112,8 @@ package struct ReplicaLink: Identifiable, Sendable {
             progress.begin(at: store.offset, isComplete: true)
         case (.synchronise(let histories, let offset, let byteCount), .asking):
             guard acceptsCopy else { throw .roleChanged }
-            try store.prepareCopy(from: histories, byteCount: byteCount)
+            try store.prepareCopy(
+                from: histories, byteCount: byteCount, acknowledgedEnds: acknowledgedEnds)
             noteGivenUp(store, histories)
             progress.begin(at: offset, isComplete: false)
             store.beginCopy(at: offset)

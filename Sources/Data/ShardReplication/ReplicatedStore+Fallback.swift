@@ -7,7 +7,8 @@
 //
 // Meanwhile the store reports the position of its files. Writes that the primary lacks are set
 // aside. If the store cannot identify these writes, or their keys do not fit, the files themselves
-// are set aside, which takes neither time nor disk space.
+// are set aside, which takes neither time nor disk space. Writes that the log proves were never
+// acknowledged are dropped.
 
 @_spi(Mutants) package import EmberCluster
 import Keyspace
@@ -38,6 +39,14 @@ struct Fallback {
         keptBoot = store.keptBoot
         // The shard that the store leaves may lack these keys.
         if keyCount > 0, !store.isConfirmed { setAsideNumber = number }
+    }
+
+    /// Whether the files have no acknowledged write beyond the offset.
+    ///
+    /// - Parameter ends: The positions beyond which former primaries acknowledged nothing.
+    func isUnacknowledged(after offset: UInt64?, by ends: [StreamPosition]) -> Bool {
+        guard let offset, let since = histories?.current.since else { return false }
+        return ends.contains { $0.history == since && $0.offset <= offset }
     }
 
     /// A nonzero number to name set-aside files. The same data always gets the same number.
@@ -122,6 +131,8 @@ extension ReplicatedStore {
             // unknown.
             if files.offset == 0, common != .max { common = nil }
             if Mutant.departedWritesDropped.isPlanted { common = .max }
+            let ends = departure.acknowledgedEnds(in: own.current.shard)
+            if files.isUnacknowledged(after: common, by: ends) { common = .max }
             setAside(&files, after: common, leaving: 0)
         }
         forget()
@@ -164,16 +175,22 @@ extension ReplicatedStore {
 
     /// Makes sure that a copy of the primary fits, and destroys nothing that the primary lacks.
     ///
-    /// - Parameter byteCount: About the size of the copy; 0 if it is not known.
+    /// - Parameters:
+    ///   - byteCount: About the size of the copy; 0 if it is not known.
+    ///   - acknowledgedEnds: The positions beyond which former primaries acknowledged nothing.
     /// - Throws: The copy must not begin, and the store is as it was.
-    func prepareCopy(from primary: HistoryChain, byteCount: UInt64) throws(LinkEnd) {
+    func prepareCopy(
+        from primary: HistoryChain, byteCount: UInt64, acknowledgedEnds: [StreamPosition] = []
+    ) throws(LinkEnd) {
         guard let disk else { return }
         if disk.admission.isStalled { throw .diskFull(waiting: waitingByteCount) }
         guard disk.hasRoom(for: Int(clamping: byteCount)) else { throw .noRoom(for: byteCount) }
         var files = fallback ?? Fallback(self)
         if let own = files.histories, own.current.shard == primary.current.shard {
             hasOrphanedFiles = false
-            setAside(&files, after: primary.commonEnd(withAnyOf: own), leaving: byteCount)
+            var common = primary.commonEnd(withAnyOf: own)
+            if files.isUnacknowledged(after: common, by: acknowledgedEnds) { common = .max }
+            setAside(&files, after: common, leaving: byteCount)
         }
         forget()
         fallback = files

@@ -76,8 +76,14 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package private(set) var ended: [EndedLink] = []
     /// Whether this replica was refused with ``LinkEnd/primaryLostKeys``, and not accepted since.
     package private(set) var hasPrimaryLostKeys = false
+    /// The revision at which this process became the primary with files that may lack acknowledged
+    /// writes; nil if it never did.
+    package private(set) var uncleanSince: Revision?
     /// A comparison of the stores that is under way, or the last one.
     package var verification: Verification?
+    /// For the shard's former primaries, the position beyond which they acknowledged no write. A
+    /// copy replaces later writes without setting them aside.
+    package var acknowledgedEnds: [StreamPosition] = []
     /// Whether clients are waiting for replicas to acknowledge their writes.
     package var hasWaitingWrites = false
 
@@ -135,6 +141,10 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         switch assignment.role {
         case .primary(let isFollowed):
             let history = History(shard: assignment.shard, since: assignment.since, boot: boot)
+            let found = store.completeData(of: assignment.shard)
+            if found?.isRecovered == true, found?.keptBoot == Boot.none {
+                uncleanSince = assignment.since
+            }
             store.lead(history, isFollowed: isFollowed)
         case .replica:
             store.follow(primaryOf: assignment.shard)
@@ -164,6 +174,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         lastLink += 1
         primary = ReplicaLink(
             id: lastLink, to: target, asking: request, keptThrough: store.journaled, at: now)
+        primary?.acknowledgedEnds = acknowledgedEnds
         actions.append(.connect(lastLink, to: target))
     }
 

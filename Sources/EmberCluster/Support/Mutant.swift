@@ -145,6 +145,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case completeFilesForgotten = "complete-files-forgotten"
     case divergedWritesDropped = "diverged-writes-dropped"
     case departedWritesDropped = "departed-writes-dropped"
+    case switchConfirmedEarly = "switch-confirmed-early"
+    case cutOffReplicaReads = "cut-off-replica-reads"
 
     // Writes that were promised.
     case promiseBroken = "promise-broken"

@@ -110,6 +110,9 @@ package struct ReplicationStatus: Hashable, Sendable {
     package var fullSyncTime = Duration.zero
     /// Bytes of writes that this node has dropped, because a new primary lacked them.
     package var givenUpBytes: UInt64 = 0
+    /// The revision at which this process became the primary with files that may lack acknowledged
+    /// writes; nil if it never did.
+    package var uncleanSince: Revision?
 
     package init(shard: ShardID, offset: UInt64) {
         self.shard = shard

@@ -187,6 +187,7 @@ package struct AssignmentDispatcher: Sendable {
         let holds =
             assignment.isSynchronousPrimary && (isOtherRole || member?.isSynchronousPrimary != true)
         var sent = assignment
+        sent.acknowledgedEnds = view.state.acknowledgedEnds(in: assignment.replication.shard)
         if assignment.replication.shard != member?.replication.shard {
             sent.departure = Departure(view)
         }

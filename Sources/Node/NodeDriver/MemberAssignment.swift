@@ -48,6 +48,11 @@ package struct MemberAssignment: Hashable, Sendable {
     /// Whether an export to another Redis is running, so that a primary must keep its replication
     /// backlog.
     package var isExporting = false
+    /// The shard's switch to `sync`, until a primary has confirmed it.
+    package var pendingSwitch: SyncSwitch?
+    /// For the shard's former primaries, the position beyond which they acknowledged no write. It
+    /// takes a pass over all failovers, so it is set only in an assignment that is being sent.
+    package var acknowledgedEnds: [StreamPosition] = []
     /// The feature level whose formats the node uses on its links and in its append-only log.
     package var level = FeatureLevel.oldest
     /// Whether the node may still be replaying entries from before its start, so that ``settings``
@@ -91,6 +96,7 @@ package struct MemberAssignment: Hashable, Sendable {
         }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
         isExporting = view.state.isExporting
+        pendingSwitch = view.state.pendingSwitch(of: shard.id)
         mayBeOutdated =
             !view.condition.knowsPast && view.state.processes[view.selfID]?.boot != view.boot
         // A new node founds a cluster at its highest level, and may then join one at a lower level.

@@ -29,6 +29,7 @@ extension Replicator {
         status.partialSyncs = totals.partialCount
         status.fullSyncTime = totals.fullTime
         status.givenUpBytes = totals.givenUpBytes
+        status.uncleanSince = uncleanSince
         return status
     }
 

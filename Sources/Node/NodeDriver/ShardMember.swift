@@ -40,6 +40,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// How many full syncs this replica had done when it got its primary, or was last in sync.
     private var formerCopyCount = 0
     private var stalls = StallWatch()
+    private var confirmation = SwitchConfirmation()
     /// Whether this node's role has ended, for example by a quorum recovery, and it has no new one
     /// yet; see ``MemberAssignment/isRetired``.
     private var isRetired = false
@@ -93,6 +94,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         inSync.needsReplica = settings.requiresReplicas || floor.needsReplica
         inSync.stallAllowance = settings.stallAllowance
         replicator.store.log.withBacklog { $0.level = asked.level }
+        replicator.acknowledgedEnds = asked.acknowledgedEnds
         replicator.store.keepBacklog(for: .export, asked.isExporting)
         // A new primary accepts writes at once, so its reply rule is set before the role changes. A
         // former primary keeps its rule until it accepts no more writes.
@@ -110,6 +112,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
         limitFollowers(to: asked.followers, at: now)
         if !isPromoted { releaseReplies(as: assignment, again: isReassigned || isNewDurability) }
+        confirmation.follow(asked, end: replicator.store.offset)
         return isReassigned
     }
 
@@ -171,8 +174,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         return role != .primary(isFollowed: false) || !inSync.awaited.isEmpty
     }
 
-    /// Returns the change of the in-sync set that this primary should propose now, if any. Call it
-    /// after each tick of the replicator, and when a connection has ended.
+    /// Returns the change of the in-sync set that this primary should propose now, or else its
+    /// confirmation of a switch to `sync`. Call it after each tick of the replicator, and when a
+    /// connection has ended.
     ///
     /// The caller reports the outcome with ``proposalEnded(_:isDecided:)``. No other change is
     /// proposed until then.
@@ -189,7 +193,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
             replicator.progress(at: now), end: replicator.store.offset,
             isMoving: isMoving, at: now)
         releaseReplies(as: assignment)
-        guard let members = inSync.takeRequest() else { return nil }
+        guard let members = inSync.takeRequest() else {
+            return confirmation.takeProposal(for: inSync.awaited, replicator.acknowledged(by:))
+        }
         let own = InSyncMember(node: replicator.node, boot: replicator.boot)
         return .setInSync(
             assignment.shard, primarySince: assignment.since, (members + [own]).sorted())
@@ -198,6 +204,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// - Parameter isDecided: The log has accepted or refused the change, and ``follow`` was called
     ///   with the result.
     package func proposalEnded(_ command: ClusterCommand, isDecided: Bool) {
+        confirmation.proposalEnded(command, isDecided: isDecided)
         guard case .setInSync(let shard, let since, _) = command,
             let assignment = replicator.assignment,
             assignment.shard == shard, assignment.since == since

@@ -33,6 +33,7 @@ extension FailoverDocument {
         let estimated = record.estimatedLostBytes(by: estimate)
         let accuracy: LossAccuracy =
             account.lostBytes != nil ? .exact : estimated != nil ? .estimate : .lowerBound
+        let isEmpty = hadNoData || state.emptyRestarts[record.id] != nil
         self.init(
             shard_id: record.shard.description, skip_reason: nil,
             former_primary_id: record.formerPrimary.description,
@@ -46,7 +47,7 @@ extension FailoverDocument {
             writes_kept_until: account.lostBytes == 0
                 ? nil : estimate?.keptUntil.map { RFC3339.string(milliseconds: $0) },
             is_acknowledged: record.isAcknowledged, lost_bytes_accuracy: accuracy.rawValue,
-            is_restarted_empty: hadNoData || state.emptyRestarts[record.id] != nil)
+            is_restarted_empty: isEmpty, write_loss: record.writeLoss.rawValue)
     }
 
     private init(_ skipped: SkippedFailover) {

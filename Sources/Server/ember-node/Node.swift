@@ -125,7 +125,17 @@ struct Node {
             Task { await ShardRecoveryRunner(service).run() },
             Task { await UsageSampler(service).run() },
             Task { [log] in await KeyOriginReporter(service).run { Self.warn(of: $0, log) } },
+            Task { [log] in await UncleanRestartReporter(service).run { Self.warn(of: $0, log) } },
         ]
+    }
+
+    private static func warn(of restart: UncleanRestart, _ log: Logger) {
+        log.warning(
+            """
+            this node's shard may have lost acknowledged writes, because the node has restarted \
+            from files that were not flushed or were damaged
+            """,
+            metadata: ["shard_id": "\(restart.id)"])
     }
 
     private static func warn(of restart: EmptyRestart, _ log: Logger) {

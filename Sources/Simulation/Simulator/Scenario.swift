@@ -271,6 +271,12 @@ package struct Scenario: Sendable {
             plan.addDurabilitySwitches(&$0)
             return plan
         },
+        Scenario(
+            "lagging-switch", "a primary fails just after a switch to sync",
+            draw: Plan.laggingSwitch),
+        Scenario(
+            "cut-off-replicas", "replicas are cut off for long, and restart",
+            draw: Plan.cutOffReplicas),
         Scenario("broken-copies", "a second failure while a replica is copied") { random in
             var plan = Plan.keepingKeys(&random)
             plan.addInterruptedCopies(&random)

@@ -1,4 +1,4 @@
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 import RaftConsensus
 
 /// Decides until when a replica may serve reads (see "A replica reads only while it has contact" in
@@ -31,6 +31,7 @@ struct ContactWatch: Sendable {
         if let heard, now < deadline || applied >= heardCommit {
             heardAt = max(heardAt ?? heard, heard)
         }
+        if Mutant.cutOffReplicaReads.isPlanted, heardAt != nil { heardAt = now }
         deadline = heardAt?.advanced(by: max(limit, Self.limitMin)) ?? .zero
     }
 }

@@ -141,6 +141,11 @@ package struct Finding: Hashable, Sendable {
         /// the slots have been restored to an earlier time, when an admin dismisses the finding, or
         /// after a day.
         case shardRestartedEmpty = "shard_restarted_empty"
+        /// A failover or a restart has lost acknowledged writes of a shard, or may have. That can
+        /// happen with `async` durability, after a power failure without fsync, and in an `unsafe`
+        /// failover. Only the latest loss of each shard is shown. The finding ends when an admin
+        /// dismisses it, or after a day.
+        case writeLoss = "write_loss"
         /// A node has saved keys or writes to recovery files, because they may exist on no other
         /// node. The finding ends when you delete the entry. At most four entries are shown for
         /// each node. The finding also appears while a full or failing disk prevents a node from
@@ -212,7 +217,8 @@ package struct Finding: Hashable, Sendable {
         /// Whether the finding is about a past loss of keys, which an admin may accept. Each such
         /// loss needs a subject of its own, because the log remembers the dismissed subjects.
         var isDismissible: Bool {
-            [.keysFlushed, .slotsEmptied, .shardRestartedEmpty, .restoreUnfinished].contains(self)
+            [.keysFlushed, .slotsEmptied, .shardRestartedEmpty, .writeLoss, .restoreUnfinished]
+                .contains(self)
         }
 
         /// The severity of most findings with this code.
@@ -231,7 +237,7 @@ package struct Finding: Hashable, Sendable {
                 .maintenanceExpired, .fsyncDisabled,
                 .archiveUnavailable, .archiveBehind, .archiveDamaged, .archiveMaintenanceFailed,
                 .backupFailed, .backupOverdue, .keysFlushed, .slotsEmptied, .shardRestartedEmpty,
-                .dataSetAside:
+                .writeLoss, .dataSetAside:
                 .warning
             case .failoverPaused, .joining, .mixedVersions, .reportsMissing, .underMaintenance:
                 .info

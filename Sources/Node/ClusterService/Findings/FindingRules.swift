@@ -106,6 +106,7 @@ package struct FindingRules: Sendable {
         case .keysFlushed: keysFlushed
         case .slotsEmptied: slotsEmptied
         case .shardRestartedEmpty: shardsRestartedEmpty
+        case .writeLoss: writeLosses
         case .dataSetAside, .certificateRejected, .clientsRejected: failedChecks(code)
         case .failoverPaused: failoverPaused
         case .joining: joining

@@ -600,7 +600,9 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
     /// Beta. The time from the end of fencing until the new primary was chosen, including waiting
     /// for candidates.
     public var collecting_ms: UInt64
-    /// The size of the writes that the new primary is missing. See `lost_bytes_accuracy`.
+    /// The size of the writes that the new primary is missing. A 0 means that nothing was lost only
+    /// if `lost_bytes_accuracy` is `exact`; otherwise the loss is unknown. `write_loss` gives that
+    /// answer in one field.
     public var lost_bytes: UInt64
     /// The new primary has every write that the former primary had reported by this time (on the
     /// leader's clock). Only later writes may be lost. Null if nothing was lost or the time is
@@ -615,6 +617,10 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
     /// Beta. Whether the new primary began without any data, so that all keys of the shard were
     /// lost, if it had any. `lost_bytes` does not count them.
     public var is_restarted_empty: Bool
+    /// Beta. Whether the failover lost acknowledged writes. `none`: the new primary has all of
+    /// them. `possible`: nobody can tell, even if `lost_bytes` is 0. `certain`: some writes are
+    /// missing. Null if the failover was skipped.
+    @Nullable public var write_loss: String?
 
     package init(
         shard_id: String,
@@ -633,7 +639,8 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
         writes_kept_until: String? = nil,
         is_acknowledged: Bool,
         lost_bytes_accuracy: String,
-        is_restarted_empty: Bool
+        is_restarted_empty: Bool,
+        write_loss: String? = nil
     ) {
         self.shard_id = shard_id
         self.skip_reason = skip_reason
@@ -652,6 +659,7 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
         self.is_acknowledged = is_acknowledged
         self.lost_bytes_accuracy = lost_bytes_accuracy
         self.is_restarted_empty = is_restarted_empty
+        self.write_loss = write_loss
     }
 }
 

@@ -127,7 +127,7 @@ package func standardCheckers() -> [any Checker] {
         DurableCommitChecker(), LeaseChecker(), TopologyChecker(), RaftRuleChecker(),
         LogMatchingChecker(), DurabilityChecker(), GossipRuleChecker(), MembershipChecker(),
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), ReturnedPrimaryChecker(),
-        VersionChecker(), FlushChecker(),
+        VersionChecker(), LossRecordChecker(), ContactChecker(), FlushChecker(),
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
         DataPauseChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),

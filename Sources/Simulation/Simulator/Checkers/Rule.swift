@@ -166,6 +166,10 @@ package enum Rule: String, Sendable {
     case staleReplicaPromoted
     /// A restarted replica replaces a primary that is still loading its keys.
     case loadingPrimaryReplaced
+    /// The record of a failover says that nothing is lost, but an acknowledged write is.
+    case lossDenied
+    /// A replica answers a read although it has heard nobody for longer than `max_lag_ms`.
+    case staleCopyRead
     /// Key files claim to have all writes that their process has acknowledged, and lack some.
     case filesOverstate
     /// A shard reports `durable`, and an in-sync member has not flushed an acknowledged write.

@@ -45,7 +45,7 @@ extension Plan {
 
     /// The first node is the primary. Of the next two, one may be a spare that only votes. A fourth
     /// node may join as a replica.
-    private static func oneShard(_ random: inout SplitMix64) -> Plan {
+    static func oneShard(_ random: inout SplitMix64) -> Plan {
         var plan = replicated(&random)
         plan.settings.forming.keyspace = .databases
         plan.spareCount = random.pick([0, 0, 1])

@@ -106,6 +106,8 @@ enum MutantPlan {
             ["durability-switches"]
         case .completeFilesForgotten, .divergedWritesDropped: ["broken-copies", "failovers"]
         case .lastReplicaEvicted, .lostReplicaAwaited: ["dying-hosts"]
+        case .switchConfirmedEarly: ["lagging-switch"]
+        case .cutOffReplicaReads: ["cut-off-replicas"]
         case .departedWritesDropped: ["late-returns"]
         case .oldHashReported, .pausedStillServes, .attemptsMix: ["slot-moves"]
         // Not slot-moves: the target compares the keys of a slot that moves alone.

@@ -44,6 +44,7 @@ final class FailoverMetrics: Sendable {
     func write(_ view: ClusterView, at now: Int64, to page: inout MetricsText) {
         writeTotals(count(view.state), to: &page)
         Self.writeShards(view, to: &page)
+        Self.writeLosses(view, at: now, to: &page)
         Self.writeReplicas(view, to: &page)
         Self.writeAutomation(view, at: now, to: &page)
     }
@@ -135,6 +136,19 @@ final class FailoverMetrics: Sendable {
                 continue
             }
             page.sample(["shard_id": "\(shard.id)"], Double(last.account.beganAt) / 1e3)
+        }
+    }
+
+    /// A gauge, because the counters miss a loss that is older than this process.
+    private static func writeLosses(_ view: ClusterView, at now: Int64, to page: inout MetricsText)
+    {
+        let affected = view.state.shardsWithWriteLoss(at: now)
+        page.family(
+            "ember_shard_write_loss", .gauge,
+            "Whether the shard has lost acknowledged writes, or may have. It is 1 for a day, or "
+                + "until the finding write_loss is dismissed.")
+        for shard in view.exportedShards {
+            page.sample(["shard_id": "\(shard.id)"], affected.contains(shard.id))
         }
     }
 

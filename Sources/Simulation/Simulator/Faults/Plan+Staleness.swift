@@ -1,0 +1,44 @@
+// Plans in which a replica's data is older than the cluster might assume.
+
+import ClusterEngine
+import EmberCluster
+
+extension Plan {
+    /// The replicas of the first node miss its writes under `async`. The cluster switches to
+    /// `sync`, and the primary fails before they have left the in-sync set.
+    static func laggingSwitch(_ random: inout SplitMix64) -> Plan {
+        var plan = keepingKeys(&random)
+        plan.disk.switchesDurability = true
+        plan.promisingShare = 0
+        plan.clients.thinkTime = 15_000_000
+        let switching = Int64(300 + random.below(600)) * 1_000_000
+        let failure = switching + Int64(100 + random.below(900)) * 1_000_000
+        // The first two spares are its replicas.
+        let replicas: UInt64 = 0b11 << UInt64(plan.nodeCount)
+        let cut = random.chance(800) ? failure + 200_000_000 : switching
+        plan.schedule.add(Fault(at: 0, .split(1, replicas), for: cut))
+        plan.schedule.add(Fault(at: switching, .setDurability(1, isSync: true)))
+        let ending: Fault.Action = random.chance(500) ? .crash(0) : .kill(0)
+        plan.schedule.add(Fault(at: failure, ending, for: 5_000_000_000))
+        plan.faultDuration = 9_000_000_000
+        return plan
+    }
+
+    /// Clients still reach a replica that no node reaches, for longer than `max_lag_ms`. Sometimes
+    /// it restarts meanwhile.
+    static func cutOffReplicas(_ random: inout SplitMix64) -> Plan {
+        let hasDatabases = random.chance(500)
+        var plan = hasDatabases ? oneShard(&random) : replicated(&random)
+        plan.keepingShare = 800
+        let replica = hasDatabases ? 1 : plan.nodeCount + random.below(plan.spareCount)
+        let everybody: UInt64 = 1 << UInt64(plan.nodeCount + plan.spareCount) - 1
+        let island: UInt64 = 1 << UInt64(replica)
+        plan.schedule.add(Fault(at: 0, .split(island, everybody & ~island), for: 17_000_000_000))
+        if random.chance(500) {
+            let moment = Int64(random.below(14_000)) * 1_000_000
+            plan.schedule.add(Fault(at: moment, .kill(replica), for: 200_000_000))
+        }
+        plan.faultDuration = 19_000_000_000
+        return plan
+    }
+}
