@@ -31,15 +31,28 @@ enum FlushPhase: Hashable {
     case stopping(UInt64?)
 }
 
+/// What the journal says about this process, so that the next one can find out whether records are
+/// missing.
+struct JournalSignature {
+    /// Nil if that is not needed.
+    var writer: JournalWriter?
+    var phase: FlushPhase
+
+    init(_ writer: JournalWriter? = nil) {
+        self.writer = writer
+        phase = writer?.flushesFirst == true ? .always : .periodic
+    }
+}
+
 extension ReplicatedStore {
     /// The mode that all acknowledgements so far have kept. During a switch it is `everysec`.
     package var persistence: PersistenceMode {
-        disk == nil ? .off : flushPhase == .always ? .always : .everysec
+        disk == nil ? .off : signature.phase == .always ? .always : .everysec
     }
 
     /// Whether ``continueFlushSwitch(on:)`` has work left.
     package var isSwitchingFlushes: Bool {
-        switch flushPhase {
+        switch signature.phase {
         case .starting, .stopping: true
         case .periodic, .always: false
         }
@@ -48,34 +61,34 @@ extension ReplicatedStore {
     /// Begins to switch to this mode, unless the store is in it or on its way there. If flushes are
     /// wanted, acknowledgements wait for them from this call on.
     package func beginFlushSwitch(to flushesFirst: Bool, on disk: some FlushControl) {
-        switch (flushPhase, flushesFirst) {
+        switch (signature.phase, flushesFirst) {
         case (.periodic, true), (.stopping, true):
             disk.setFlushesFirst(true)
             let end = journaled
-            flushPhase = .starting(end)
+            signature.phase = .starting(end)
             disk.requestFlush(through: end)
-        case (.always, false), (.starting, false): flushPhase = .stopping(nil)
+        case (.always, false), (.starting, false): signature.phase = .stopping(nil)
         case (.always, true), (.starting, true), (.periodic, false), (.stopping, false): break
         }
     }
 
     /// Takes the steps of a switch that are possible now. Call it whenever the disk has flushed.
     package func continueFlushSwitch(on disk: some FlushControl) {
-        switch flushPhase {
+        switch signature.phase {
         case .starting(let end):
             guard disk.flushed >= end, !areKeysBusy else { return }
-            writer?.flushesFirst = true
-            flushPhase = .always
+            signature.writer?.flushesFirst = true
+            signature.phase = .always
             // Without a history, the record that ends the next copy says it.
             if histories != nil { note(.position) }
         case .stopping(nil):
             // A record within a copy is void if the copy fails. The store would then go back to
             // files that still say `true`.
             guard histories != nil, !areKeysBusy else { return }
-            writer?.flushesFirst = false
+            signature.writer?.flushesFirst = false
             note(.position)
             let end = journaled
-            flushPhase = .stopping(end)
+            signature.phase = .stopping(end)
             if Mutant.flushingStopsEarly.isPlanted { return stopFlushing(on: disk) }
             disk.requestFlush(through: end)
         case .stopping(let end?): if disk.flushed >= end { stopFlushing(on: disk) }
@@ -84,13 +97,13 @@ extension ReplicatedStore {
     }
 
     private func stopFlushing(on disk: some FlushControl) {
-        flushPhase = .periodic
+        signature.phase = .periodic
         disk.setFlushesFirst(false)
     }
 
     /// The memory is emptied, so a stalled disk may drop the records that it has not written. One
     /// that says `false` must then be written again.
     func restartFlushSwitch() {
-        if case .stopping = flushPhase { flushPhase = .stopping(nil) }
+        if case .stopping = signature.phase { signature.phase = .stopping(nil) }
     }
 }

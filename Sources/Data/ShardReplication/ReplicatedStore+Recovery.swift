@@ -111,10 +111,7 @@ extension ReplicatedStore {
         acceptsLoss: Bool = false
     ) {
         guard let found = recovery.take() else { preconditionFailure("no recovery has begun") }
-        if self.writer == nil {
-            self.writer = writer
-            flushPhase = writer?.flushesFirst == true ? .always : .periodic
-        }
+        if signature.writer == nil { signature = JournalSignature(writer) }
         incompleteSlot = nil
         judge(found.position, lacking: loss)
         let isAccepted = isDamaged && acceptsLoss
@@ -157,7 +154,8 @@ extension ReplicatedStore {
             cutBefore = .max
             return
         }
-        guard histories != nil, !isDamaged, let writer, let former = last?.writer else { return }
+        guard histories != nil, !isDamaged, let writer = signature.writer, let former = last?.writer
+        else { return }
         // A torn end shows that unflushed data was lost. So treat the files as after a reboot, when
         // only flushed effects count.
         keptBoot = former.boot(keptAt: loss == .unflushed ? .unknown : writer.place)

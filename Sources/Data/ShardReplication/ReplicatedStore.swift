@@ -55,11 +55,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// missing here. It is 0 if there was no damage. As a primary, this node refuses to sync a
     /// replica that still has such writes, because the sync would erase them.
     package internal(set) var cutBefore: Revision = 0
-    /// Describes this process in the journal, so that the next process can find out whether records
-    /// are missing. Nil if that is not needed.
-    var writer: JournalWriter?
-    /// Whether the disk is flushed before writes are acknowledged.
-    var flushPhase = FlushPhase.periodic
+    /// Describes this process in the journal.
+    var signature = JournalSignature()
     /// The state of the recovery from disk; nil outside of a recovery.
     var recovery: Recovery? = Recovery()
     /// What the files hold, while the memory is emptied for a copy; nil otherwise.
@@ -231,7 +228,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
 
     var journalPosition: JournalPosition {
         var position = JournalPosition(
-            cluster: cluster, histories: histories, offset: offset, writer: writer)
+            cluster: cluster, histories: histories, offset: offset, writer: signature.writer)
         position.writer?.boot = keptBoot
         position.isDamaged = isDamaged
         position.cutBefore = cutBefore
@@ -384,7 +381,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         // Without a replication ID the store is empty or has a partial copy, so there is nothing to
         // save.
         guard histories != nil else { return }
-        writer?.flushesFirst = true
+        signature.writer?.flushesFirst = true
         note(.position)
     }
 

@@ -90,9 +90,8 @@ extension World {
         case .handOver(let index): failOver(nodes[index], .graceful)
         case .takeOver(let index): failOver(nodes[index], .forced)
         case .migrate(let index, let slot, let count):
-            migrate(
-                SlotRange(start: slot, end: min(slot + count, HashSlot.count) - 1), to: nodes[index]
-            )
+            let end = min(slot + count, HashSlot.count) - 1
+            migrate(SlotRange(start: slot, end: end), to: nodes[index])
         case .ambush(let party, let step):
             ambushes.ofMoves.append(Ambush(step: step, party: party, absence: fault.duration))
         case .cancel(let index): cancelMigrations(through: nodes[index])

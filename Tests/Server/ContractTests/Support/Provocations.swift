@@ -85,8 +85,7 @@ struct Provocation {
         case .failoverDisabled, .failoverPaused:
             stopFailovers()
             return (whole, true)
-        case .joining:
-            return (seal(), false)
+        case .joining: return (seal(), false)
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed,
             .certificateRejected, .clientsRejected:
             return (failChecks(of: code), false)
@@ -94,14 +93,18 @@ struct Provocation {
         case .leaseRaised: cluster.apply(.automate(.adaptLease(.seconds(5))))
         case .noCredentials: break  // The stub is open from its start.
         case .clockSkew, .nodeImpaired, .nodeSlow, .linkCut: return (diagnose(code), false)
-        case .fsyncDisabled:
-            configure(SettingsChange(\.durability, .sync))
-            report(of: 1) { $0.syncPersistence = .everysec }
-            return (peer, false)
+        case .fsyncDisabled: return (disableFsync(), false)
         case .mixedVersions: report(of: 1) { $0.release = "1.2.4" }
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
         return (whole, false)
+    }
+
+    /// - Returns: The subject of the second node.
+    private func disableFsync() -> String {
+        configure(SettingsChange(\.durability, .sync))
+        report(of: 1) { $0.syncPersistence = .everysec }
+        return "node:\(nodes[1])"
     }
 
     /// - Returns: The subject of the finding, unless that is the cluster.
