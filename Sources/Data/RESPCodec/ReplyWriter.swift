@@ -34,6 +34,9 @@ public struct ReplyWriter: ~Copyable {
     package var spareByteCount: (@Sendable () -> Int)?
     /// Whether the command has left its keys unchanged because of the overflow.
     private var isRefused = false
+    /// The offset in the shard's stream behind the last write that the composed replies depend on.
+    /// `UInt64.max` stands for all writes so far.
+    package private(set) var dependency: UInt64 = 0
 
     package init(version: RESPVersion = .two, capacity: Int = 4_096) {
         precondition(capacity > 0, "capacity \(capacity)")
@@ -52,8 +55,17 @@ public struct ReplyWriter: ~Copyable {
     /// Keeps the memory for the next batch, unless the block has grown large.
     package mutating func removeAll() {
         count = 0
+        dependency = 0
         if capacity > Self.retainedCapacity { reallocate(capacity: 4_096) }
     }
+
+    /// Raises ``dependency``.
+    @inline(__always)
+    package mutating func depend(on offset: UInt64) { dependency = max(dependency, offset) }
+
+    /// For a reply that may show any key.
+    @inline(__always)
+    package mutating func dependOnAllWrites() { dependency = .max }
 
     /// Takes back everything composed since `count` was `mark`.
     package mutating func truncate(to mark: Int) {

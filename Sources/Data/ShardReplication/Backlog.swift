@@ -321,10 +321,12 @@ package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
 
     package var offset: UInt64 { backlog.end }
 
-    package func append(_ unit: EffectUnit) {
+    package func append(_ unit: EffectUnit) -> UInt64 {
         let isAwaited = backlog.append(unit)
-        onAppend(unit, backlog.end)
+        let end = backlog.end
+        onAppend(unit, end)
         onChange(backlog.effectsEnd, isAwaited)
+        return end
     }
 
     package func enter(_ cluster: EnteredCluster) { backlog.enter(cluster) }

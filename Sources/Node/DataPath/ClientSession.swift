@@ -136,12 +136,16 @@ package final class ClientSession {
         if case .wait(let reason) = verdict { return thread.wait(for: reason) }
         if watched.areUndecided(at: thread.gate) { return thread.wait(for: .service) }
         if verdict.dependsOnKeys { thread.dependOnKeys() }
+        if case .openSlot = verdict { reply.dependOnAllWrites() }
         // Clear the session first, so that the queued commands do not run as if inside `MULTI`.
         let watched = exchange(&self.watched, with: Watches())
         self.transaction = nil
         let reason = execute(
             transaction, by: verdict, watching: watched, thread, isOverdue, into: &reply)
-        guard let reason else { return thread.keyspace.release(watched.keys) }
+        guard let reason else {
+            Self.depend(on: watched.keys, thread, &reply)
+            return thread.keyspace.release(watched.keys)
+        }
         self.transaction = transaction
         if case .links = reason { self.transaction?.hasGivenWay = true }
         self.watched = watched
@@ -268,7 +272,17 @@ package final class ClientSession {
         }
         watched.byteCount = byteCount
         for position in keys { watched.add(frame[position], in: slot, thread) }
+        Self.depend(on: Array(watched.keys.suffix(keys.count)), thread, &reply)
         reply.ok()
+    }
+
+    /// Makes the reply wait for the last writes of these keys. A replica's reply waits for nothing.
+    private static func depend(
+        on keys: [WatchedKey], _ thread: some CommandThread, _ reply: inout ReplyWriter
+    ) {
+        guard !keys.isEmpty, thread.gate.mayRead else { return }
+        thread.dependOnKeys()
+        reply.depend(on: thread.keyspace.lastWrite(of: keys))
     }
 
     /// Unwatches all keys, as `UNWATCH` does, but writes no reply.
@@ -305,6 +319,7 @@ package final class ClientSession {
                 thread.gate.admitKeys(
                     of: keys, by: route, in: unit, now: thread.wallMilliseconds, into: &reply)
             }
+            reply.dependOnAllWrites()
             if admission == .refused { abort() }
             if admission == .postponed { thread.wait(for: .service) }
             return admission == .admitted
@@ -351,7 +366,7 @@ package protocol CommandThread {
     func wait(for reason: RequestWait)
 
     /// Marks the reply as depending on keys. It is then sent only under a valid lease, and once the
-    /// writes so far are replicated and persisted as configured.
+    /// writes up to `ReplyWriter.dependency` are replicated and persisted as configured.
     func dependOnKeys()
 
     /// Executes a queued server command, which is one that the keyspace does not implement. No

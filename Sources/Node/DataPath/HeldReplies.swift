@@ -4,8 +4,9 @@ package import EmberCluster
 /// Replies that wait until the writes they depend on are replicated and persisted as configured
 /// (see "Replicas and failover" in ShardReplication/DESIGN.md).
 ///
-/// One value holds the replies of all connections of an I/O thread, in the order in which they were
-/// composed. Effects have ascending offsets, so the first reply is always the first that may leave.
+/// One value holds the replies of all connections of an I/O thread, in the order of their offsets,
+/// so the first reply is always the first that may leave. Replies with equal offsets keep their
+/// order. To keep the order of a connection, its replies must not have descending offsets.
 ///
 /// A reply leaves when its offset is safe and this node holds the lease. It is never replaced by an
 /// error: a client that repeats an `INCR` after an error would count twice. So when a reply cannot
@@ -30,42 +31,44 @@ package struct HeldReplies<Reply> {
     /// after a short network outage. Higher: clients of a primary that is cut off wait longer.
     package static var leaselessLimit: Duration { .seconds(2) }
 
-    /// A queue whose entries before `first` are removed. It is not a `Deque`, which other modules
+    /// A queue whose entries before `start` are removed. It is not a `Deque`, which other modules
     /// would get unspecialized, at 300 instructions for each event loop iteration.
     private var entries: [Entry?] = []
-    private var first = 0
+    private var start = 0
     /// The last time at which the lease was known to be valid, or the first reply was held.
     private var leaseSeenAt = Instant.zero
 
     package init() {}
 
-    package var isEmpty: Bool { first == entries.count }
+    package var isEmpty: Bool { start == entries.count }
 
-    /// The reply that has waited longest.
-    package var oldest: (reply: Reply, condition: ReplyCondition)? {
-        isEmpty ? nil : entries[first].map { ($0.reply, $0.condition) }
+    /// The reply that leaves next.
+    package var first: (reply: Reply, condition: ReplyCondition)? {
+        isEmpty ? nil : entries[start].map { ($0.reply, $0.condition) }
     }
 
     /// The waiting reply if there is exactly one; otherwise nil.
     package var only: (reply: Reply, condition: ReplyCondition)? {
-        entries.count == first + 1 ? oldest : nil
+        entries.count == start + 1 ? first : nil
     }
 
-    /// Adds a reply after all others.
+    /// Adds a reply behind all that wait for no later offset.
     ///
     /// - Parameters:
     ///   - offset: The offset of the last effect that the reply depends on.
-    ///   - isOfWrite: Whether it acknowledges a write.
     ///   - primarySince: ``RoutingSnapshot/primarySince`` when the first command of the reply was
     ///     executed.
     package mutating func hold(
-        _ reply: Reply, until offset: UInt64, isOfWrite: Bool = true, primarySince: Revision,
-        at now: Instant
+        _ reply: Reply, until offset: UInt64, primarySince: Revision, at now: Instant
     ) {
         if isEmpty { leaseSeenAt = now }
-        let condition = ReplyCondition(
-            offset: offset, isOfWrite: isOfWrite, primarySince: primarySince)
-        entries.append(Entry(reply: reply, condition: condition))
+        let condition = ReplyCondition(offset: offset, primarySince: primarySince)
+        // Most replies depend on the latest writes.
+        var position = entries.count
+        while position > start, entries[position - 1]?.condition.offset ?? 0 > offset {
+            position -= 1
+        }
+        entries.insert(Entry(reply: reply, condition: condition), at: position)
     }
 
     /// Returns the next step for the first reply. The caller repeats this until the answer is
@@ -73,7 +76,7 @@ package struct HeldReplies<Reply> {
     ///
     /// - Parameter gate: Brought up to date after `marks` were read.
     package mutating func next(_ marks: ReleaseMarks, _ gate: ServingGate) -> Step {
-        guard first < entries.count, let condition = entries[first]?.condition else { return .wait }
+        guard start < entries.count, let condition = entries[start]?.condition else { return .wait }
         if gate.holdsLease { leaseSeenAt = gate.refreshedAt }
         switch condition.verdict(marks, gate) {
         case .write: return .write(removeFirst())
@@ -89,23 +92,23 @@ package struct HeldReplies<Reply> {
     package mutating func removeAll() -> [Reply] {
         defer {
             entries = []
-            first = 0
+            start = 0
         }
-        return entries[first...].compactMap { $0?.reply }
+        return entries[start...].compactMap { $0?.reply }
     }
 
     /// Removes the first reply, whatever it waits for. There must be one.
     package mutating func removeFirst() -> Reply {
-        guard let entry = entries[first].take() else {
-            preconditionFailure("reply \(first) of \(entries.count) was removed before")
+        guard let entry = entries[start].take() else {
+            preconditionFailure("reply \(start) of \(entries.count) was removed before")
         }
-        first += 1
-        if first == entries.count {
+        start += 1
+        if start == entries.count {
             entries.removeAll(keepingCapacity: entries.count <= 1_024)
-            first = 0
-        } else if first >= 1_024, 2 * first >= entries.count {
-            entries.removeFirst(first)
-            first = 0
+            start = 0
+        } else if start >= 1_024, 2 * start >= entries.count {
+            entries.removeFirst(start)
+            start = 0
         }
         return entry.reply
     }

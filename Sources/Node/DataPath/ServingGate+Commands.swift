@@ -24,6 +24,8 @@ extension ServingGate {
                 CommandTable.standard[call.command], call.arguments, by: route, asking)
             let admission = execute(
                 call, as: request, by: route, isDiskFull: isDiskFull, in: keyspace, into: &reply)
+            // Even a redirect shows that a key is absent.
+            reply.dependOnAllWrites()
             return admission.wait
         case .readCopy:
             if keyspace.readCopy(call, into: &reply) { break }

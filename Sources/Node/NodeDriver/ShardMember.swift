@@ -15,7 +15,7 @@ package enum ReplyRule: Hashable, Sendable {
     /// replicas have.
     case through(UInt64)
     /// Only reads are served, because the settings require an in-sync replica and there is none.
-    /// Replies to writes after the offset are never sent.
+    /// Replies that depend on writes after the offset are never sent.
     case reads(abandoningAfter: UInt64)
 }
 
@@ -31,6 +31,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     private var settings = ClusterSettings()
     package private(set) var floor = CopyFloor.one
     private var rule = ReplyRule.all
+    /// The end of the stream when this node last began to wait for replicas, or to be the primary.
+    private var inheritedEnd: UInt64 = 0
     /// The end of the stream when this primary's replies began to wait for replicas; nil if they
     /// do not.
     private(set) var synchronousFrom: UInt64?
@@ -80,6 +82,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         if isReassigned || isListed { formerCopyCount = replicator.store.copyCount }
         if assignment.shard != last?.shard || assignment.since != last?.since {
             inSync = InSyncWatch(InSyncSettings(for: settings))
+            noteInheritedEnd()
         } else if InSyncSettings(for: settings) != inSync.settings {
             inSync.change(to: InSyncSettings(for: settings))
         }
@@ -327,6 +330,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// - Parameter again: Publishes the rule even if it is unchanged, because the role or the
     ///   durability has changed.
     private func releaseReplies(as assignment: ReplicationAssignment, again: Bool = false) {
+        if rule == .all { noteInheritedEnd() }
         let next = nextRule(as: assignment)
         guard again || next != rule else { return }
         rule = next
@@ -347,8 +351,14 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         // Refuse writes first, so that no new write is executed after the replies have been
         // abandoned.
         setLacksReplicas(true)
-        return .reads(abandoningAfter: inSync.released)
+        // If nobody else can be promoted, no failover takes away the keys that this primary began
+        // with. Otherwise it could show no key at all.
+        let isOnlyCopy = inSync.committed.isEmpty && floor != .unmet
+        return .reads(abandoningAfter: max(inSync.released, isOnlyCopy ? inheritedEnd : 0))
     }
+
+    /// A new primary may skip one offset; see ``ReplicatedStore/lead(_:isFollowed:)``.
+    private func noteInheritedEnd() { inheritedEnd = replicator.store.offset + 1 }
 
     private var lacksReplicas = false
 

@@ -26,10 +26,11 @@ package final class RecordedStream: EffectSink, StreamSource {
     package var bytes: [UInt8] { state.withLock { $0.bytes } }
     package var offset: UInt64 { state.withLock { UInt64($0.bytes.count) } }
 
-    package func append(_ unit: EffectUnit) {
+    package func append(_ unit: EffectUnit) -> UInt64 {
         var bytes: [UInt8] = []
         unit.forEachPart { bytes += $0 }
         state.withLock { [bytes] in $0.bytes += bytes }
+        return offset
     }
 
     @discardableResult

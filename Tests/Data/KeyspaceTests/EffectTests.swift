@@ -9,11 +9,12 @@ final class EffectTape: EffectSink, @unchecked Sendable {
     private(set) var unitCount = 0
     var offset: UInt64 { UInt64(bytes.count) }
 
-    func append(_ unit: EffectUnit) {
+    func append(_ unit: EffectUnit) -> UInt64 {
         let before = bytes.count
         unit.forEachPart { bytes += $0 }
         precondition(bytes.count - before == unit.byteCount, "a unit of another size than it says")
         unitCount += 1
+        return offset
     }
 }
 

@@ -120,12 +120,13 @@ private func second(_ number: Int64) -> Instant { Instant(nanoseconds: number * 
 
     @Test func `held replies count until the last one is written`() {
         var state = OutboundState()
-        state.hold(byteCount: 5)
-        state.hold(byteCount: 7)
+        state.hold(byteCount: 5, until: 9, primarySince: 1)
+        state.hold(byteCount: 7, until: 3, primarySince: 2)
+        #expect(state.heldOffset == 9 && state.heldSince == 1)
         state.endHold(byteCount: 5)
         #expect(state.heldByteCount == 7 && !state.isIdle)
         state.endHold(byteCount: 7)
-        #expect(state.isIdle)
+        #expect(state.isIdle && state.heldOffset == 0 && state.heldSince == nil)
     }
 
     @Test func `only the latest announcement releases a confirmation`() {

@@ -183,9 +183,7 @@ import Testing
         await node.server.stop(draining: .seconds(1))
     }
 
-    @Test func `reads do not wait for a stalled disk, and writes lose their connection`()
-        async throws
-    {
+    @Test func `a write that waits for a stalled disk loses its connection`() async throws {
         try await withNode { node, client in
             let effects = node.control.published.effects
             effects.flush(through: 0)
@@ -195,7 +193,7 @@ import Testing
             try await reader.wait { effects.hasWaiting }
             effects.admit(.stalled)
             await #expect(throws: (any Error).self) { try await client.reply() }
-            try await reader.expect("EXISTS", "other", is: ":0\r\n")
+            try await reader.expect("PING", is: "+PONG\r\n")
         }
     }
 

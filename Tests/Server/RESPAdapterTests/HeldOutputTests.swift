@@ -240,11 +240,8 @@ import Testing
             try await client.send("SET k 1\r\n")
             try await wait(node) { $0 == 5 }
             let reader = try await node.client()
-            try await reader.send("GET k\r\n")
-            try await wait(node) { $0 == 12 }
             node.keyspace.setLacksReplicas(true)
             effects.releaseReads(abandoningAfter: 0)
-            try await reader.expectReply(is: "$1\r\n1\r\n")
             try await client.waitForClose()
 
             let refusal = "NOREPLICAS Not enough good replicas to write.\r\n"

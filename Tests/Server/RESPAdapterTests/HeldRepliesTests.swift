@@ -47,14 +47,14 @@ import Testing
         }
     }
 
-    @Test func `replies leave in order when their offsets are safe`() {
+    @Test func `replies leave in the order of their offsets when those are safe`() {
         var holder = Holder()
         holder.hold("a", until: 3)
         holder.hold("b", until: 5)
-        // An error behind writes depends on nothing, and waits for its turn.
-        holder.hold("c", until: 0)
+        holder.hold("c", until: 5)
+        holder.hold("d", until: 3)
         #expect(holder.steps(safeOffset: 2) == [])
-        #expect(holder.steps(safeOffset: 4) == ["write a"])
+        #expect(holder.steps(safeOffset: 4) == ["write a", "write d"])
         #expect(holder.steps(safeOffset: .max) == ["write b", "write c"])
         #expect(holder.held.isEmpty)
     }
@@ -104,16 +104,15 @@ import Testing
         #expect(holder.steps(safeOffset: 1) == ["close a", "close b", "write c"])
     }
 
-    @Test func `writes that no replica has are given up, and reads go on`() {
+    @Test func `replies that depend on an abandoned write close, also without a lease`() {
         var holder = Holder()
-        for (reply, offset, isOfWrite) in [("a", 1, true), ("b", 2, true), ("c", 2, false)] {
-            holder.held.hold(
-                reply, until: UInt64(offset), isOfWrite: isOfWrite,
-                primarySince: holder.gate.routing.primarySince, at: holder.gate.refreshedAt)
-        }
+        holder.hold("a", until: 1)
+        holder.hold("b", until: 2)
         #expect(holder.steps(safeOffset: 0) == [])
-        let steps = holder.steps(safeOffset: .max, abandonedAfter: 1)
-        #expect(steps == ["write a", "close b", "write c"])
+        #expect(holder.steps(safeOffset: 1, abandonedAfter: 1) == ["write a", "close b"])
+        holder.hold("c", until: 2)
+        holder.published.publishLease(until: .zero)
+        #expect(holder.steps(safeOffset: 1, abandonedAfter: 1) == ["close c"])
     }
 
     @Test func `many replies pass through without leaving anything behind`() {

@@ -12,8 +12,9 @@ import Testing
         var offset: UInt64 { bytes.withLock { UInt64($0.count) } }
         var all: [UInt8] { bytes.withLock { $0 } }
 
-        func append(_ unit: EffectUnit) {
+        func append(_ unit: EffectUnit) -> UInt64 {
             bytes.withLock { bytes in unit.forEachPart { bytes += $0 } }
+            return offset
         }
     }
 

@@ -25,7 +25,10 @@ final class MeasuredNode: ScriptThread {
         // No lock: the node has one thread.
         private(set) var offset: UInt64 = 0
 
-        func append(_ unit: EffectUnit) { offset += UInt64(unit.byteCount) }
+        func append(_ unit: EffectUnit) -> UInt64 {
+            offset += UInt64(unit.byteCount)
+            return offset
+        }
     }
 
     private static let slot = keySlot(LargeRequests.tag)

@@ -31,6 +31,12 @@ final class EffectOutput {
     private var flush: (position: Int, time: Int64, revision: Revision)?
     /// ``EmbeddedKeyspace/lastFlushMarkTime``.
     var flushMarkTime: Int64?
+    /// The offset behind the last unit.
+    private var end: UInt64 = 0
+    /// The entries of ``WriteOffsets`` that get the offset behind the present unit. Most units have
+    /// one, and need no array.
+    private var firstEntry: WriteOffsets.Entry?
+    private var furtherEntries: [WriteOffsets.Entry] = []
 
     init(_ sink: any EffectSink) { self.sink = sink }
 
@@ -114,10 +120,10 @@ final class EffectOutput {
             request ?? UnsafeRawBufferPointer(start: nil, count: 0)
         )
         let byteCount = parts.0.count + parts.1.count
-        guard byteCount > 0 else { return }
+        guard byteCount > 0 else { return forgetEntries() }
         let head = EffectHead(.commands, slot: slot, in: keyspace, bodyByteCount: byteCount)
         guard byteCount < EffectBlock.byteCountMin else { return appendLarge(head, from: start) }
-        sink.append(EffectUnit(head: head, parts: parts))
+        append(EffectUnit(head: head, parts: parts))
         composed.removeAll()
         request = nil
         commandStart = 0
@@ -141,7 +147,16 @@ final class EffectOutput {
         guard let head = EffectHead(unit) else { preconditionFailure("a unit without a head") }
         let body = UnsafeRawBufferPointer(rebasing: unit[EffectHead.byteCount...])
         let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
-        sink.append(EffectUnit(head: head, parts: (body, nothing), block: block))
+        append(EffectUnit(head: head, parts: (body, nothing), block: block))
+    }
+
+    @inline(__always)
+    private func append(_ unit: EffectUnit) {
+        let end = sink.append(unit)
+        self.end = end
+        firstEntry?.pointee = end
+        for entry in furtherEntries { entry.pointee = end }
+        forgetEntries()
     }
 
     /// Copies the request, because another effect follows or the command ends.
@@ -149,6 +164,35 @@ final class EffectOutput {
         guard let bytes = request else { return }
         composed.raw(bytes)
         request = nil
+    }
+
+    // MARK: Offsets of writes
+
+    /// The offset behind the last command's effects; `UInt64.max` while their unit has not ended.
+    var endOfCommand: UInt64 { depth == 0 ? end : .max }
+
+    /// The entry's partition must be held until the unit ends.
+    @inline(__always)
+    func setAtEndOfUnit(_ entry: WriteOffsets.Entry) {
+        guard let first = firstEntry else {
+            firstEntry = entry
+            return
+        }
+        if entry != first { addFurther(entry) }
+    }
+
+    @inline(never)
+    private func addFurther(_ entry: WriteOffsets.Entry) {
+        if entry != furtherEntries.last { furtherEntries.append(entry) }
+    }
+
+    /// The unit has ended. If it has no effects, its changes were undone.
+    @inline(__always)
+    private func forgetEntries() {
+        guard firstEntry != nil else { return }
+        firstEntry = nil
+        guard !furtherEntries.isEmpty else { return }
+        furtherEntries.removeAll(keepingCapacity: furtherEntries.count <= 1_024)
     }
 
     // MARK: Effects
@@ -237,7 +281,7 @@ final class EffectOutput {
                 isEmptied ? .slotEmptied : .slotKept, slot: slot, in: keyspace,
                 bodyByteCount: body.count)
             let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
-            sink.append(EffectUnit(head: head, parts: (body, nothing)))
+            append(EffectUnit(head: head, parts: (body, nothing)))
         }
     }
 }

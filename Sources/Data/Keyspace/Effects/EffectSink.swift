@@ -162,7 +162,9 @@ package protocol EffectSink: AnyObject, Sendable {
     var offset: UInt64 { get }
 
     /// Takes over a unit. The caller holds a lock that other clients wait for.
-    func append(_ unit: EffectUnit)
+    ///
+    /// - Returns: The offset behind the unit.
+    func append(_ unit: EffectUnit) -> UInt64
 
     /// The generations of all slots are of this cluster. A call with a lower number may come later.
     func enter(_ cluster: EnteredCluster)

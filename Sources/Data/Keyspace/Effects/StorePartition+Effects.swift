@@ -4,6 +4,12 @@ import RESPCodec
 extension StorePartition {
     /// Sends the effects of all later writes to the sink, or to nobody.
     package mutating func setSink(_ sink: (any EffectSink)?) {
+        if let sink {
+            // The keys of a new primary have come by a stream whose end may not be safe yet.
+            if effects?.sink !== sink { writeOffsets.restart(at: sink.offset) }
+        } else {
+            writeOffsets.barrier.pointee = .max
+        }
         effects = sink.map { EffectOutput($0) }
     }
 
@@ -42,6 +48,7 @@ extension StorePartition {
         if hasWaiters { beginSignalling(for: call) }
         events?.author = call.tracker.client
         beginEvents(in: call.slot)
+        writeOffsets.beginCommand()
         let changesBefore = changes
         let effectsBefore = effects?.count ?? 0
         if samplers.isEmpty {
@@ -60,6 +67,9 @@ extension StorePartition {
         if call.tracker.cachesReads { trackReads(of: call) }
         events?.author = 0
         if hasWaiters { endSignalling(in: call.slot) } else { endCommand(in: call.slot) }
+        // The command's own effects are later than all that it has seen.
+        reply.depend(
+            on: changes == changesBefore ? writeOffsets.seen : effects?.endOfCommand ?? .max)
     }
 
     /// Hands the effects since the last call to running copies. Hands effects and events to their

@@ -70,7 +70,7 @@ package struct KeyEvents: Sendable {
     package init() {}
 
     package var isEmpty: Bool { records.isEmpty && droppedCount == 0 }
-    private var byteCount: Int { keys.count + records.count * MemoryLayout<Record>.stride }
+    package var byteCount: Int { keys.count + records.count * MemoryLayout<Record>.stride }
 
     package mutating func append(
         _ event: KeyEvent, _ key: UnsafeRawBufferPointer = .init(start: nil, count: 0)

@@ -236,7 +236,7 @@ extension StorePartition {
                 reply.bulk(entry.key)
                 return true
             }
-            guard authority.removesExpiredKeys else { continue }
+            guard authority.mayWriteUnasked else { continue }
             let slot = HashSlot(Int(entry.slot))!
             removeExpired(entry, now: now)
             endCommand(in: slot)

@@ -50,7 +50,10 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
             return reply.refuseWhileLoading()
         }
         let keyspace = EmbeddedKeyspace<AnyPartitions>(AnyPartitions(base: partitions))
+        let mark = reply.count
         CommandTable.standard.handler(of: call.command)(keyspace, call, &reply)
+        // The errors of these commands, such as `NOREPLICAS`, show no key.
+        if reply.bytes.dropFirst(mark).first != UInt8(ascii: "-") { reply.dependOnAllWrites() }
     }
 
     // MARK: Maintenance

@@ -6,7 +6,12 @@ extension StorePartition {
     public mutating func execute(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let start = reply.count
         clock.set(to: call.time)
-        if isObserved { executeObserved(call, into: &reply) } else { dispatch(call, into: &reply) }
+        if isObserved {
+            executeObserved(call, into: &reply)
+        } else {
+            dispatch(call, into: &reply)
+            reply.dependOnAllWrites()
+        }
         contents.tables[layout.tableIndex(of: call.slot)].countTraffic(
             received: call.receivedByteCount, sent: reply.count &- start)
     }

@@ -292,6 +292,7 @@ extension StorePartition {
         suspendWaiters(at: tableIndex)
         if keeping.isServed(tableIndex) {
             trackLoss(of: layout.slot(partition: index, tableIndex: tableIndex))
+            if contents.tables[tableIndex].count > 0 { noteWriteOfAll() }
         }
         contents.drop(tableIndex)
     }

@@ -33,6 +33,7 @@ extension StorePartition {
             return
         }
         changes += UInt64(keyCount(in: slot))
+        noteWriteOfAll()
         if let log = undoLog, log.savesKeys(of: slot) {
             log.flushedDatabases.append(SavedDatabase(slot, of: &self))
         } else {

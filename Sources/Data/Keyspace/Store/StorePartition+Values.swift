@@ -97,6 +97,7 @@ extension StorePartition {
     mutating func didChangeGroups(of stream: Entry, signalsWaiters: Bool) {
         let slot = HashSlot(Int(stream.slot))!
         changes &+= 1
+        noteWrite(of: stream.hash)
         if hasWaiters, signalsWaiters { signalWaiters(of: stream.key, hash: stream.hash, in: slot) }
         if !watches.isEmpty { watches.changeGroups(of: stream.key, hash: stream.hash, in: slot) }
         countMemory(of: stream)

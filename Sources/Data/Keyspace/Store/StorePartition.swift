@@ -48,6 +48,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var undoLog: UndoLog? { didSet { savesKeys = mustSaveKeys } }
     /// Nil while the store has no sink.
     var effects: EffectOutput? { didSet { isObserved = mustBeObserved } }
+    var writeOffsets = WriteOffsets()
     /// Nil while nobody wants keyspace notifications or tracks keys.
     var events: KeyEventOutput? { didSet { isObserved = mustBeObserved } }
 
@@ -142,7 +143,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// Removes up to `limit` keys whose time has come, soonest first, and as many fields of hashes;
     /// the number removed. A replica leaves that to its primary.
     package mutating func expireSome(now: Int64, limit: Int) -> Int {
-        guard authority.removesExpiredKeys else { return 0 }
+        guard authority.mayWriteUnasked else { return 0 }
         var removed = 0
         var arriving: [(when: Int64, entry: Entry)] = []
         while removed + arriving.count < limit, let first = contents.expiries.first,
@@ -173,6 +174,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     package mutating func detachAll() -> PartitionContents {
         keeping.forgetArriving()
         changes += UInt64(contents.count)
+        noteWriteOfAll()
         changeWatchesOfStoredKeys()
         trackLossOfAll()
         suspendWaiters { $0.streamCount > 0 }
@@ -254,6 +256,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         let table = layout.tableIndex(of: slot)
         precondition(
             layout.partition(of: slot) == index, "slot \(slot) is not in partition \(index)")
+        writeOffsets.noteLookup(of: hash)
         var lookup = Lookup(
             table: table, hash: hash, location: contents.tables[table].find(key, hash: hash))
         if let entry = lookup.entry, entry.expires || entry.type == .hash,
@@ -261,7 +264,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         {
             if Mutant.replicaShowsExpired.isPlanted, role == .replica { return lookup }
             lookup.location = nil
-            guard role == .primary, !isRead || !authority.isExpiryPaused else { return lookup }
+            guard isRead ? authority.mayWriteUnasked : role == .primary else { return lookup }
             removeExpired(entry, now: now)
         }
         if !isRead, let entry = lookup.entry { willChange(entry) }
@@ -284,6 +287,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         of key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot, isRemoved: Bool = false
     ) {
         changes &+= 1
+        noteWrite(of: hash, isRemoval: isRemoved)
         if hasWaiters { signalWaiters(of: key, hash: hash, in: slot) }
         if tracksKeys { trackChange(of: key, hash: hash, in: slot) }
         guard !watches.isEmpty else { return }

@@ -11,7 +11,7 @@ package import EmberCluster
 /// keyspace, which reads and changes it under that partition's lock only (hence unchecked).
 package final class WatchedKey: @unchecked Sendable {
     package let slot: HashSlot
-    fileprivate let hash: UInt32
+    let hash: UInt32
     package let key: [UInt8]
     /// Whether a change of a stream's groups counts. As in Redis, it does not for `WATCH`.
     fileprivate let seesGroups: Bool

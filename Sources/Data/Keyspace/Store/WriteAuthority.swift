@@ -37,9 +37,8 @@ struct WriteAuthority {
     }
 
     var takesWrites: Bool { role == .primary && !lacksReplicas }
-    /// Whether expired keys are removed that no write has named.
-    var removesExpiredKeys: Bool { role == .primary && !isExpiryPaused }
-    /// Whether keys may change without a write of a client, as by eviction or a key job.
+    /// Whether keys may change without a write of a client, as by expiry, eviction or a key job.
+    /// Without a replica such a change could not become durable, so its key could not be read.
     var mayWriteUnasked: Bool { takesWrites && !isExpiryPaused }
 
     /// Whether the command may run. Otherwise writes the error.

@@ -278,6 +278,7 @@ package final class ScriptRunner {
     /// Commits or undoes the writes of the script.
     private func finish(_ run: ScriptRun, into reply: inout ReplyWriter) {
         let thread = run.thread
+        reply.dependOnAllWrites()
         if run.interruption != nil || run.isStopped || watch.isOverdue {
             unit.undo()
             thread.commitActions?.discard(keeping: earlierActionCount)

@@ -12,9 +12,6 @@ import Synchronization
 package final class EffectProgress: Sendable {
     /// The value of ``safeOffset`` when replies need not wait.
     package static let unlimited = UInt64.max
-    /// The value of ``safeOffset`` when replies need not wait, but those to some writes must be
-    /// dropped.
-    private static let everything = UInt64.max - 1
 
     /// Names a call of ``holdAll()``. A release that was computed before that call is ignored.
     package struct Hold: Hashable, Sendable {
@@ -71,6 +68,17 @@ package final class EffectProgress: Sendable {
             flushed.load(ordering: .sequentiallyConsistent))
     }
 
+    /// The offset that a reply has to wait for; nil if it may leave now.
+    ///
+    /// - Parameter dependency: `ReplyWriter.dependency` of the reply.
+    @inline(__always)
+    package func unsafeOffset(for dependency: UInt64) -> UInt64? {
+        let safe = safeOffset
+        guard dependency > safe else { return nil }
+        let offset = min(dependency, writtenOffset)
+        return offset > safe ? offset : nil
+    }
+
     /// The offset up to which this node's disk has the writes. It is one limit of ``safeOffset``.
     package var flushedOffset: UInt64 { flushed.load(ordering: .relaxed) }
 
@@ -89,11 +97,12 @@ package final class EffectProgress: Sendable {
     /// A snapshot of the offsets that release replies. ``safeOffset`` is read first, because the
     /// other offsets are published before it.
     package var marks: ReleaseMarks {
-        ReleaseMarks(
-            safe: safeOffset, abandonedAfter: abandoned.load(ordering: .acquiring),
-            handedOver: handedOver.load(ordering: .acquiring),
-            stalledRead: diskAdmission.isStalled
-                ? safe.load(ordering: .sequentiallyConsistent) : nil)
+        let safe = safeOffset
+        let diskLimit =
+            diskAdmission.isStalled ? flushed.load(ordering: .sequentiallyConsistent) : .max
+        return ReleaseMarks(
+            safe: safe, abandonedAfter: min(abandoned.load(ordering: .acquiring), diskLimit),
+            handedOver: handedOver.load(ordering: .acquiring))
     }
 
     /// Records that writes are executed up to `offset`. Call this before other clients can see
@@ -172,10 +181,10 @@ package final class EffectProgress: Sendable {
         release(through: offset, abandoningAfter: Self.unlimited, known)
     }
 
-    /// Releases all replies except those to writes after `offset`, which are never sent. The store
-    /// accepts no further write.
+    /// Releases the replies that depend on effects up to `offset`. All others are never sent. The
+    /// store accepts no further write.
     package func releaseReads(abandoningAfter offset: UInt64, after known: Hold? = nil) {
-        release(through: Self.everything, abandoningAfter: offset, known)
+        release(through: offset, abandoningAfter: offset, known)
     }
 
     private func release(through offset: UInt64, abandoningAfter last: UInt64, _ known: Hold?) {

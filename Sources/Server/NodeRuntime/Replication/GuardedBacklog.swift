@@ -33,12 +33,14 @@ package final class GuardedBacklog: BacklogAccess {
     /// The end of the replication stream, in bytes.
     package var offset: UInt64 { backlog.withLock { $0.end } }
 
-    package func append(_ unit: EffectUnit) {
-        let isAwaited = backlog.withLock { backlog in
-            defer { publish(&backlog) }
-            return backlog.append(unit)
+    package func append(_ unit: EffectUnit) -> UInt64 {
+        let (isAwaited, end) = backlog.withLock { backlog in
+            let isAwaited = backlog.append(unit)
+            publish(&backlog)
+            return (isAwaited, backlog.end)
         }
         if isAwaited { wakeReader() }
+        return end
     }
 
     package func enter(_ cluster: EnteredCluster) { withBacklog { $0.enter(cluster) } }

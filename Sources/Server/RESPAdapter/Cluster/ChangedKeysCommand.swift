@@ -32,6 +32,7 @@ enum ChangedKeysCommand {
                 """)
         }
         client.dependOnKeys()
+        reply.dependOnAllWrites()
         write(changes, of: client.gate.routing, into: &reply)
     }
 

@@ -35,6 +35,7 @@ enum ClusterScanCommand {
                 count += 1
             }
             if client.gate.mayRead { client.dependOnKeys() }
+            reply.dependOnAllWrites()
             // After any progress, the next call meets the blocker.
             guard scan.cursor != cursor, stop != .patternTooSlow else {
                 reply.truncate(to: mark)

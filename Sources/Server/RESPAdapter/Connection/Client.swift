@@ -143,8 +143,8 @@ struct Client {
     /// The connection closes when all replies are written.
     func close() { connection.inbound.close() }
 
-    /// Makes the reply wait for the lease and for the effects written so far (see
-    /// "Replicas and failover" in ShardReplication/DESIGN.md).
+    /// Makes the reply wait for the lease and for the writes up to `ReplyWriter.dependency` (see
+    /// "A reply waits only for what it depends on" in DataPath/DESIGN.md).
     func dependOnKeys() { thread.dependencies.hasKeys = true }
 
     /// A write has its reply at `mark`. Unless that is an error, it leaves only if the write is

@@ -29,6 +29,10 @@ struct OutboundState {
     private var unsent = UnsentReplies()
     private var heldCount = 0
     private(set) var heldByteCount = 0
+    /// The highest offset that a held reply waits for; 0 if none is held.
+    private(set) var heldOffset: UInt64 = 0
+    /// When this node became primary, as of the first held reply; nil if none is held.
+    private(set) var heldSince: Revision?
     /// Whether the unsent replies wait for a new lease. ``WaitQueues`` has the connection then.
     var awaitsLease = false
     /// The lease of the client's last write, for `WAIT`; nil before its first one.
@@ -43,9 +47,12 @@ struct OutboundState {
 
     mutating func acknowledgeWrite(under lease: ReplyLease?) { writeLease = lease }
 
-    mutating func hold(byteCount: Int) {
+    /// The reply has to wait for ``heldOffset`` afterwards, so that it overtakes no earlier one.
+    mutating func hold(byteCount: Int, until offset: UInt64, primarySince: Revision) {
         heldCount += 1
         heldByteCount += byteCount
+        heldOffset = max(heldOffset, offset)
+        heldSince = heldSince ?? primarySince
     }
 
     mutating func endHold(byteCount: Int) {
@@ -53,6 +60,9 @@ struct OutboundState {
         heldByteCount -= byteCount
         precondition(
             heldCount >= 0 && heldByteCount >= 0, "\(heldCount) replies of \(heldByteCount) bytes")
+        guard heldCount == 0 else { return }
+        heldOffset = 0
+        heldSince = nil
     }
 
     /// Replies that depend on the effects up to `offset` are written. The first lease counts.

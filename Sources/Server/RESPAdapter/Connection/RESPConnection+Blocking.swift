@@ -133,7 +133,9 @@ extension RESPConnection {
     /// unless the connection waits for keys.
     func resumeWait() {
         guard let waiter = blockedWaiter, let context else { return }
-        if let reply = server.keyspace.suspend(waiter) { return deliver(reply, context) }
+        if let reply = server.keyspace.suspend(waiter) {
+            return deliver(reply, of: waiter, context)
+        }
         setBlocked(false)
         inbound.endWait()
         if hasClientLeft { abandonWait() }
@@ -150,14 +152,18 @@ extension RESPConnection {
             return true
         }
         if let reply = server.keyspace.suspend(waiter) {
-            deliver(reply, context)
+            deliver(reply, of: waiter, context)
             return false
         }
+        let offset = server.keyspace.lastWrite(of: waiter)
         thread.refresh()
         thread.reply.version = options.version
         if withError {
             thread.reply.error(text: Self.unblockedError)
         } else {
+            // The reply shows that the keys are empty.
+            if thread.gate.mayRead { thread.dependencies.hasKeys = true }
+            thread.reply.depend(on: offset)
             thread.reply.nullArray()
         }
         finishWait(context)
@@ -165,12 +171,14 @@ extension RESPConnection {
     }
 
     /// The reply is held and checked like that of a command which this thread has just executed.
-    private func deliver(_ reply: [UInt8], _ context: ChannelHandlerContext) {
+    private func deliver(_ reply: [UInt8], of waiter: Waiter, _ context: ChannelHandlerContext) {
+        let offset = server.keyspace.lastWrite(of: waiter)
         thread.refresh()
         guard let lease = thread.waits.replyLease(of: self) else {
             return closeWithoutReply(context)
         }
         thread.dependencies.depend(on: lease)
+        thread.reply.depend(on: offset)
         reply.withUnsafeBytes { bytes in
             thread.reply.raw(bytes)
             if lastCommand.isWrite { noteWrite(bytes, since: 0) }

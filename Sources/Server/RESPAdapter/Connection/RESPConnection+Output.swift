@@ -1,10 +1,11 @@
 // The way of replies: from the I/O thread's memory to the socket. Replies that depend on effects
-// which are not safe yet are held before they reach NIO (see "Replicas and failover" in
-// ShardReplication/DESIGN.md). Later replies of the same connection wait behind them, whatever they
-// depend on, so the order is kept.
+// which are not safe yet are held before they reach NIO (see
+// "A reply waits only for what it depends on" in DataPath/DESIGN.md). Later replies of the same
+// connection wait behind them, whatever they depend on, so the order is kept.
 
 import ClusterService
 import DataPath
+import EmberCluster
 import HostSystem
 import Logging
 import NIOCore
@@ -25,13 +26,16 @@ extension RESPConnection {
     @inline(__always)
     func write(_ context: ChannelHandlerContext) {
         let count = thread.reply.count
-        guard count > 0 else { return }
+        let dependency = thread.reply.dependency
+        guard count > 0 else { return endWithoutReplies() }
         countOutput(count)
         let output = thread.outputs.buffer(with: thread.reply.bytes, context.channel.allocator)
         thread.reply.removeAll()
         let effects = server.serving.effects
-        guard effects.safeOffset == EffectProgress.unlimited, !outbound.hasHeldReplies
-        else { return writeOrHold(output) }
+        let offset = thread.dependencies.hasKeys ? effects.unsafeOffset(for: dependency) : nil
+        guard offset == nil, !outbound.hasHeldReplies else {
+            return hold(output, until: offset ?? 0)
+        }
         if thread.dependencies.hasKeys {
             outbound.write(
                 through: effects.writtenOffset, under: thread.dependencies.lease,
@@ -39,6 +43,18 @@ extension RESPConnection {
             thread.dependencies.hasKeys = false
         }
         socket.write(output)
+    }
+
+    /// After `CLIENT REPLY OFF`, an empty reply is held for commands on keys. The later messages of
+    /// the connection wait behind it.
+    @inline(never)
+    private func endWithoutReplies() {
+        let offset = server.serving.effects.unsafeOffset(for: thread.reply.dependency)
+        thread.reply.removeAll()
+        if thread.dependencies.hasKeys, let offset {
+            hold(ByteBuffer(), until: offset)
+        }
+        thread.dependencies.hasKeys = false
     }
 
     /// Sends the written replies, if the kernel has their writes and this node has held the lease
@@ -74,17 +90,16 @@ extension RESPConnection {
         return thread.gate
     }
 
-    /// Replies that depend on no key leave at once, so that `PING` is answered while replicas are
-    /// slow.
+    /// Keeps the replies until the writes up to `offset` are safe, and behind those that this
+    /// connection holds already.
     @inline(never)
-    func writeOrHold(_ output: ByteBuffer) {
+    func hold(_ output: ByteBuffer, until offset: UInt64) {
         defer { thread.dependencies.hasKeys = false }
-        guard thread.dependencies.hasKeys || outbound.hasHeldReplies else {
-            return socket.write(output)
-        }
-        outbound.hold(byteCount: output.readableBytes)
+        outbound.hold(
+            byteCount: output.readableBytes, until: offset,
+            primarySince: thread.dependencies.primarySince)
         countHeldReply(1, bytes: output.readableBytes)
-        thread.held.hold(output, of: self)
+        thread.held.hold(output, until: outbound.heldOffset, of: self)
         // The end of the turn checks which replies may leave.
         thread.flushLater(self)
     }
@@ -139,13 +154,16 @@ extension RESPConnection {
     func closeWithoutReply(_ context: ChannelHandlerContext) {
         inbound.close()
         socket.discard()
+        defer { context.close(promise: nil) }
+        // Clients may ask again at once for a key whose write cannot become durable.
+        guard let count = server.unconfirmedReplies.withLock({ $0.happened(at: NodeClock.now()) })
+        else { return }
         server.logger.notice(
             """
             connection closed without a reply: the client's command could not be confirmed, \
             because this node lost its lease as primary or could not make a write durable
             """,
-            metadata: ["client": "\(info.address)"])
-        context.close(promise: nil)
+            metadata: ["client": "\(info.address)", "times": "\(count)"])
     }
 
     /// Closes, pauses or resumes the connection after the replies of a batch are flushed.

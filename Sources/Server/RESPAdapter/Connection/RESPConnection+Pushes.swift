@@ -115,7 +115,7 @@ extension RESPConnection {
         info.meter.advance(to: thread.gate.refreshedAt)
         takePushes { bytes in
             countOutput(bytes.readableBytes)
-            outbound.hasHeldReplies ? writeOrHold(bytes) : socket.write(bytes)
+            outbound.hasHeldReplies ? hold(bytes, until: 0) : socket.write(bytes)
         }
     }
 

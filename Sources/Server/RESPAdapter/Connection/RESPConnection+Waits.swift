@@ -145,6 +145,7 @@ extension RESPConnection {
         case .success(.written):
             thread.refresh()
             thread.dependencies.hasKeys = true
+            reply.dependOnAllWrites()
             acknowledgeWrite()
             reply.ok()
         case .success(.integer(let value)): reply.integer(value)

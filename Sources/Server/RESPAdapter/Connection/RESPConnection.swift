@@ -68,6 +68,8 @@ final class RESPConnection: ChannelInboundHandler {
     var isInExec = false
     /// The messages of a script or a transaction share them.
     var publishBudgets = PublishBudgets(steps: 0)
+    /// Nil until one of these messages is held.
+    var heldBudgets: HeldBudgets?
     /// Nil until the client sends a command that may wait for keys.
     var keyWait: KeyWait?
     /// The waiter of ``keyWait``. Each call carries it, without counting references.

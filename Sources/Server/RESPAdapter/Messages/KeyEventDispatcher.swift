@@ -7,7 +7,10 @@
 //    other threads wake an I/O thread for this.
 // 3) A connection writes pushes between its batches, behind held replies. So no invalidation
 //    overtakes the reply that it invalidates.
+// 4) Notifications of writes that are not safe yet wait in `HeldMessages`. Invalidations do not: an
+//    early one only makes its client read again, and that reply waits.
 
+import ClusterEngine
 import DataPath
 import EmberCluster
 import Keyspace
@@ -16,13 +19,21 @@ import RESPCodec
 import Synchronization
 
 /// Owner of each part: its mutex. The order of locks is `reporting`, a partition, `delivery`,
-/// `queue`, the details of a client, its pushes.
+/// the held messages, `queue`, the details of a client, its pushes.
 final class KeyEventDispatcher: KeyEventSink {
     private struct Queue {
         var events = KeyEvents()
+        /// Set if a write before these events was not safe when they came.
+        var wait: Wait?
         /// Makes an I/O thread deliver. Nil before the server starts.
         var wake: (@Sendable () -> Void)?
         var isWakeDue = false
+    }
+
+    /// What notifications wait for.
+    private struct Wait {
+        let offset: UInt64
+        let routing: RoutingSnapshot
     }
 
     private struct Delivery {
@@ -30,9 +41,9 @@ final class KeyEventDispatcher: KeyEventSink {
         var events = KeyEvents()
         var table = TrackingTable()
         var classes: NotificationClasses = []
-        var channel: [UInt8] = []
     }
 
+    private let serving: ServingState
     private let queue = Mutex(Queue())
     private let delivery = Mutex(Delivery())
     /// Set until the events of the queue have been delivered.
@@ -41,6 +52,8 @@ final class KeyEventDispatcher: KeyEventSink {
     private let reporting = Mutex<(classes: NotificationClasses, tracksKeys: Bool)>(([], false))
     /// Whether this node had its lease at the last check.
     private let hadLease = Atomic<Bool>(false)
+
+    init(_ serving: ServingState) { self.serving = serving }
 
     func start(in server: ServerContext, waking executor: EventLoopExecutor) {
         let deliver: @Sendable () -> Void = { [weak server] in
@@ -89,6 +102,10 @@ final class KeyEventDispatcher: KeyEventSink {
     func append(_ events: KeyEvents) {
         queue.withLock { queue in
             queue.events.append(contentsOf: events)
+            // No role can end under the lock of a partition, so all this is of the writer's role.
+            if let offset = serving.effects.unsafeOffset(for: .max) {
+                queue.wait = Wait(offset: offset, routing: queue.wait?.routing ?? serving.routing)
+            }
             isPending.store(true, ordering: .releasing)
             guard !queue.isWakeDue else { return }
             queue.isWakeDue = true
@@ -105,9 +122,10 @@ final class KeyEventDispatcher: KeyEventSink {
         deliver(in: server)
     }
 
-    /// Returns when all events so far have reached their connections.
+    /// Returns when all events and messages that may leave have reached their connections.
     @inline(__always)
     func deliver(in server: ServerContext) {
+        server.heldMessages.sendReleased()
         if isPending.load(ordering: .acquiring) { deliverPending(in: server) }
     }
 
@@ -116,8 +134,13 @@ final class KeyEventDispatcher: KeyEventSink {
         delivery.withLock { delivery in
             var events = delivery.events
             delivery.events = KeyEvents()
-            queue.withLock { swap(&$0.events, &events) }
-            if !server.broker.isEmpty { Self.publish(events, &delivery, in: server) }
+            let wait = queue.withLock { queue in
+                swap(&queue.events, &events)
+                return queue.wait.take()
+            }
+            if !server.broker.isEmpty, !delivery.classes.isEmpty {
+                Self.publish(events, as: delivery.classes, after: wait, in: server)
+            }
             for invalidation in delivery.table.apply(events) { send(invalidation, in: server) }
             if events.droppedCount > 0 {
                 server.logger.warning(
@@ -135,26 +158,47 @@ final class KeyEventDispatcher: KeyEventSink {
 
     // MARK: Notifications
 
+    private static func publish(
+        _ events: KeyEvents, as classes: NotificationClasses, after wait: Wait?,
+        in server: ServerContext
+    ) {
+        // A replica cannot know what is safe, so its notifications leave at once.
+        guard let wait, !wait.routing.isReplica else {
+            // Earlier notifications may have become safe a moment ago.
+            server.heldMessages.sendReleased()
+            return publish(events, as: classes, in: server)
+        }
+        // A copy of the right size, because the list keeps its memory for the next events.
+        var held = KeyEvents()
+        events.forEach { if case .notification = $0 { held.append($0, $1) } }
+        guard !held.isEmpty else { return }
+        let item = HeldMessages.Item(byteCount: held.byteCount) { [held, weak server] in
+            if let server { publish(held, as: classes, in: server) }
+            return false
+        }
+        server.heldMessages.hold(item, until: wait.offset, primarySince: wait.routing.primarySince)
+    }
+
     /// All events share one budget for patterns, because every I/O thread waits for them.
     private static func publish(
-        _ events: KeyEvents, _ state: inout Delivery, in server: ServerContext
+        _ events: KeyEvents, as classes: NotificationClasses, in server: ServerContext
     ) {
         var budget = PatternBudget()
+        var channel: [UInt8] = []
         func publish(
             _ payload: UnsafeRawBufferPointer, on prefix: StaticString, of database: Database?,
             _ suffix: UnsafeRawBufferPointer
         ) {
-            state.channel.removeAll(keepingCapacity: state.channel.capacity <= 4 << 10)
-            state.channel += bytes(of: prefix)
-            state.channel += String(database?.index ?? 0).utf8
-            state.channel += bytes(of: "__:")
-            state.channel += suffix
-            state.channel.withUnsafeBytes { channel in
+            channel.removeAll(keepingCapacity: true)
+            channel += bytes(of: prefix)
+            channel += String(database?.index ?? 0).utf8
+            channel += bytes(of: "__:")
+            channel += suffix
+            channel.withUnsafeBytes { channel in
                 let message = Message(payload, on: channel, isSharded: false)
                 _ = server.broker.deliver(message, within: &budget)
             }
         }
-        let classes = state.classes
         events.forEach { event, key in
             guard case .notification(let name, let database) = event else { return }
             if classes.contains(.keyspaceChannels) {

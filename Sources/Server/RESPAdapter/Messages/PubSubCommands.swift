@@ -87,8 +87,12 @@ enum PubSubCommands {
         .client { request, client, reply in
             if isSharded, !admitsSlot(of: request, client, into: &reply) { return }
             client.renewPublishBudgets()
+            // The notifications of a write may wait for a little more than its reply. They come
+            // before the message, and so does this reply before later messages.
+            if client.hasWrittenInBatch { reply.dependOnAllWrites() }
             let receipt = client.publish(
-                Message(request.frame[2], on: request.frame[1], isSharded: isSharded))
+                Message(request.frame[2], on: request.frame[1], isSharded: isSharded),
+                behind: reply.dependency)
             reply.integer(receipt.receiverCount)
             if receipt.isCongested { client.slowDown() }
             client.closeIfAtFencedPrimary()

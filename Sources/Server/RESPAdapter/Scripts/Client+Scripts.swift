@@ -95,7 +95,8 @@ extension Client: ScriptThread {
     func publish(_ id: CommandID, _ frame: CommandFrame) {
         // The notifications of the script's writes come first.
         server.keyEvents.deliver(in: server)
-        _ = publish(Message(frame[2], on: frame[1], isSharded: id == .shardPublish))
+        let message = Message(frame[2], on: frame[1], isSharded: id == .shardPublish)
+        _ = publish(message, behind: .max)
     }
 
     func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer) {

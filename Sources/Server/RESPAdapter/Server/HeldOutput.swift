@@ -51,24 +51,23 @@ final class HeldOutput: @unchecked Sendable {
 
     private var effects: EffectProgress { server.serving.effects }
 
-    /// Keeps the replies until the effects that they depend on are safe.
-    func hold(_ bytes: ByteBuffer, of connection: RESPConnection) {
+    /// Keeps the replies until the effects up to `offset` are safe.
+    func hold(_ bytes: ByteBuffer, until offset: UInt64, of connection: RESPConnection) {
         eventLoop.preconditionInEventLoop()
-        // Other threads may have written since. Their effects are a little later than needed, but a
-        // reply never waits for too few.
+        // Only the first reply may be delegated, and these go before it.
+        if let first = replies.first?.condition, offset < first.offset { endDelegation() }
         let needs = connection.thread.dependencies
         let isOfWrite = needs.hasKeys && needs.hasWrite
         let now = connection.thread.gate.refreshedAt
         replies.hold(
             Output(connection: connection, bytes: bytes, isOfWrite: isOfWrite, heldAt: now),
-            until: needs.hasKeys ? effects.writtenOffset : 0, isOfWrite: isOfWrite,
-            primarySince: needs.primarySince, at: now)
+            until: offset, primarySince: needs.primarySince, at: now)
     }
 
-    /// How long the oldest reply has waited, and what it still needs; nil if none waits.
+    /// How long the first reply has waited, and what it still needs; nil if none waits.
     func oldestWait(at now: Instant) -> (wait: LatencySamples.Wait, time: Duration)? {
         removeSentReply()
-        guard let (output, condition) = replies.oldest else { return nil }
+        guard let (output, condition) = replies.first else { return nil }
         let time = output.heldAt.duration(to: now)
         if condition.offset > effects.flushedOffset { return (.disk, time) }
         if condition.offset > effects.safeOffset { return (.replica, time) }

@@ -31,7 +31,8 @@ final class ServerContext: Sendable {
     let statistics = ServerStatistics()
     let latency: LatencyMonitor
     let pause = ClientPause()
-    let keyEvents = KeyEventDispatcher()
+    let keyEvents: KeyEventDispatcher
+    let heldMessages: HeldMessages
     let monitors = Monitors()
     let acceptors = Mutex(Acceptors())
     let pushLimits: PushLimits
@@ -48,6 +49,7 @@ final class ServerContext: Sendable {
     private let lastMemory = Mutex<ProcessMemory?>(nil)
     let startedAt = NodeClock.now()
     let httpRequests = Mutex(Recurrence())
+    let unconfirmedReplies = Mutex(Recurrence(every: .seconds(1)))
     /// The port of the listener; 0 until it listens.
     let port = Atomic<UInt16>(0)
     /// The same as ``port`` if there is no plain one; 0 without TLS.
@@ -64,6 +66,8 @@ final class ServerContext: Sendable {
         published = service.published
         serving = service.published.serving
         persistence = service.persistence
+        keyEvents = KeyEventDispatcher(service.published.serving)
+        heldMessages = HeldMessages(service.published.serving, logger: logger)
         published.commandLog.setThreshold(of: .slow, to: settings.slowLogMicroseconds)
         published.commandLog.setLimit(of: .slow, to: settings.slowLogLimit)
         latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))

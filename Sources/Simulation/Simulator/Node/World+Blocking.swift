@@ -154,12 +154,13 @@ extension World {
         guard let lease = process.blocked.clients.replyLease(id: id, process.gate) else {
             return end(request, .closed, at: node, process)
         }
+        let dependency = request.wait.map { process.keyspace.lastWrite(of: $0.waiter) } ?? 0
         releaseWaiter(of: request, at: node, process)
         let reply = DataReply.reply(
             served.reply, node: node.index, bootCount: node.bootCount, generation: nil)
         send(
             WrittenReply(request: request, reply: reply, lease: lease, written: served.written),
-            since: lease.primarySince, at: node, process)
+            behind: dependency, since: lease.primarySince, at: node, process)
     }
 
     private func end(

@@ -18,9 +18,10 @@ final class SimReplicas: EffectSink, @unchecked Sendable {
 
     init(_ effects: EffectProgress) { self.effects = effects }
 
-    func append(_ unit: EffectUnit) {
+    func append(_ unit: EffectUnit) -> UInt64 {
         offset += UInt64(unit.byteCount)
         effects.write(through: offset)
+        return offset
     }
 }
 
@@ -129,19 +130,20 @@ extension World {
         send(
             WrittenReply(
                 request: request, reply: reply, lease: process.gate.replyLease, written: position),
-            since: process.gate.routing.primarySince, at: node, process)
+            behind: writer.dependency, since: process.gate.routing.primarySince, at: node, process)
     }
 
     /// The reply to a command that was executed leaves, or waits for replicas and the disk.
+    ///
+    /// - Parameter dependency: `ReplyWriter.dependency` of the reply.
     func send(
-        _ written: WrittenReply, since primarySince: Revision, at node: SimNode,
-        _ process: SimProcess
+        _ written: WrittenReply, behind dependency: UInt64, since primarySince: Revision,
+        at node: SimNode, _ process: SimProcess
     ) {
         process.keyDisk?.commit()
         guard node.process === process else { return answer(written.request, .closed) }
-        let mayWait = storage.isSynchronous || storage.hasPromises || plan.disk.switchesDurability
-        if mayWait || process.keyDisk?.flushing == .always {
-            return hold(written, since: primarySince, at: node, process)
+        if let offset = process.published.effects.unsafeOffset(for: dependency) {
+            return hold(written, until: offset, since: primarySince, at: node, process)
         }
         if node.writeLatency > 0, time < process.busyUntil {
             return schedule(.flush(written), for: node, at: process.busyUntil)
@@ -188,7 +190,8 @@ extension World {
     }
 
     private func hold(
-        _ composed: WrittenReply, since: Revision, at node: SimNode, _ process: SimProcess
+        _ composed: WrittenReply, until offset: UInt64, since: Revision, at node: SimNode,
+        _ process: SimProcess
     ) {
         let request = composed.request
         let reply = composed.reply
@@ -199,8 +202,7 @@ extension World {
         effects.noteWaiting(1)
         process.held.hold(
             HeldReply(request: request, reply: reply, primarySince: since, written: written),
-            until: effects.writtenOffset, isOfWrite: written != nil, primarySince: since,
-            at: process.gate.refreshedAt)
+            until: offset, primarySince: since, at: process.gate.refreshedAt)
         checkHeld(node)
     }
 

@@ -159,7 +159,7 @@ private final class SimScriptThread: ScriptThread {
         session.execute(self, into: &reply)
         guard reply.bytes.starts(with: "*1\r\n".utf8) else { return }
         let element = Array(reply.bytes.dropFirst(4))
-        reply.removeAll()
+        reply.truncate(to: 0)
         element.withUnsafeBytes { reply.raw($0) }
     }
 
