@@ -90,7 +90,30 @@ import Testing
         #expect(journal.state.shards[shard(of: 4)]?.floor == .one)
     }
 
+    @Test mutating func `after async the floor waits until the replicas have the earlier writes`()
+        throws
+    {
+        for durability in [ClusterSettings.Durability.async, .sync] {
+            journal.expectChange(.configure(SettingsChange(\.durability, durability)))
+        }
+        #expect(record.floor == .rising)
+        let pending = try #require(journal.state.pendingSwitch(of: served))
+        journal.expectChange(.automate(.confirmSwitch(pending, primarySince: record.primarySince)))
+        #expect(record.floor == .two)
+    }
+
     // MARK: The in-sync set
+
+    @Test(arguments: 1...8 as ClosedRange<UInt64>)
+    mutating func `no random log takes an in-sync set below its floor`(seed: UInt64) {
+        var draw = Draw(seed: seed)
+        for step in 0..<200 {
+            let state = journal.state
+            journal.apply(
+                step.isMultiple(of: 4) ? draw.command(for: state) : draw.plannerCommand(for: state))
+            #expect(ClusterInvariants.violations(of: journal.state) == [], "step \(step)")
+        }
+    }
 
     @Test mutating func `the last replica stays listed, until one entry replaces it`() {
         report(1, 2)

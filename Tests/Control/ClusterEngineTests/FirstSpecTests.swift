@@ -54,7 +54,7 @@ import Testing
         #expect([spec.shapeMode, spec.primariesMode, spec.loadMode] == [.auto, .auto, .advise])
     }
 
-    @Test(arguments: [ClusterSpec(shardCount: 2, replicasPerShard: 3), nil])
+    @Test(arguments: [ClusterSpec(shardCount: 2, replicasPerShard: 1), nil])
     func `a bootstrap leaves a spec that an operator has set or removed`(spec: ClusterSpec?) {
         let cluster = blank(2)
         for spec in [ClusterSpec(replicasPerShard: 2), spec] {

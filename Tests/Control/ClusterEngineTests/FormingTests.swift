@@ -14,6 +14,8 @@ import WireCodec
         settings.forming.replicasPerShard = replicas
         settings.forming.graceTime = .milliseconds(500)
         settings.forming.writesSpec = false
+        // No replica of these nodes gets in sync. `FirstShardsTests` has shards that wait for that.
+        if replicas >= 2 { settings.durability = .async }
         return settings
     }
 

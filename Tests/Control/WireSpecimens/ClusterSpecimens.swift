@@ -381,6 +381,7 @@ extension Draw {
         var shard = shard()
         shard.primarySince = counter()
         shard.inSync = inSyncMembers()
+        shard.floor = CopyFloor.allCases.randomElement(using: &generator) ?? .one
         return shard
     }
 

@@ -102,6 +102,23 @@ import Testing
         #expect(watch.takeRequest() == [Self.first])
     }
 
+    @Test func `the last member stays for two seconds while another one is about to join`() {
+        var watch = InSyncWatch(.sync)
+        watch.needsReplica = true
+        watch.apply([Self.first])
+        watch.update([progress(Self.first, 50)], end: 50, at: time(0))
+        let behind = progress(Self.second, 40, lag: 400)
+        for moment in [100, 200, 1_000] {
+            watch.update([behind], end: 60, at: time(moment))
+            #expect(watch.takeRequest() == nil)
+        }
+        var relieved = watch
+        relieved.update([progress(Self.second, 60)], end: 60, at: time(1_100))
+        #expect(relieved.takeRequest() == [Self.second])
+        watch.update([behind], end: 60, at: time(2_100))
+        #expect(watch.takeRequest() == [])
+    }
+
     @Test func `a member has a second for its first link to a new primary`() {
         var watch = InSyncWatch(.sync)
         watch.apply([Self.first])

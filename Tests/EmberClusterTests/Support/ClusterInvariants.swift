@@ -32,6 +32,9 @@ enum ClusterInvariants {
             if shard.replicas != shard.replicas.sorted() || shard.replicas.contains(shard.primary) {
                 found.append("the replicas of \(shard.id) are out of order")
             }
+            if shard.floor.needsReplica, shard.inSync.count < 2 {
+                found.append("the in-sync set of \(shard.id) is below its floor")
+            }
             if max(shard.revision, shard.configEpoch) > state.revision {
                 found.append("\(shard.id) is ahead of its cluster")
             }
