@@ -273,6 +273,11 @@ public enum Mutant: String, CaseIterable, Sendable {
     case primariesNeverRest = "primaries-never-rest"
     case loadLacksThreshold = "load-lacks-threshold"
 
+    // The floor of copies.
+    case floorIgnored = "floor-ignored"
+    case floorNotEnforced = "floor-not-enforced"
+    case absentReplicaPassedOver = "absent-replica-passed-over"
+
     // Maintenances.
     case otherGrantsIgnored = "other-grants-ignored"
     case grantGuardIgnored = "grant-guard-ignored"

@@ -45,7 +45,8 @@ extension Shard {
     /// listed as absent, because no write is acknowledged without them from here on.
     mutating func replaceInSync(by members: [InSyncMember]) {
         let hasReplica = members.contains { $0.node != primary }
-        let keepsListed = floor.needsReplica && !hasReplica
+        var keepsListed = floor.needsReplica && !hasReplica
+        if Mutant.floorIgnored.isPlanted { keepsListed = false }
         inSync = keepsListed ? (members + inSync.filter { $0.node != primary }).sorted() : members
         if floor.needsReplica { floor = keepsListed ? .unmet : .two }
     }

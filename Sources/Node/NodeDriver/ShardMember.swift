@@ -95,6 +95,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         inSync.impaired = asked.impaired
         floor = asked.floor
         inSync.needsReplica = settings.requiresReplicas || floor.needsReplica
+        if Mutant.floorNotEnforced.isPlanted { inSync.needsReplica = settings.requiresReplicas }
         inSync.stallAllowance = settings.stallAllowance
         replicator.store.log.withBacklog { $0.level = asked.level }
         replicator.acknowledgedEnds = asked.acknowledgedEnds

@@ -22,13 +22,16 @@ extension OpenSlotDocument {
 }
 
 extension ShardDocument {
-    package init(_ shard: Shard, health: String, _ ownership: SlotOwnership) {
+    package init(_ shard: Shard, in state: ClusterState, health: String, _ ownership: SlotOwnership)
+    {
+        let absent = shard.absentReplicas.map(\.description)
         self.init(
             id: shard.id.description, epoch: shard.epoch.rawValue, config_epoch: shard.configEpoch,
             primary_id: shard.primary.description, health: health,
             replica_ids: shard.replicas.map(\.description),
-            in_sync_replica_ids: shard.replicas.filter { shard.isInSync(anyOf: [$0]) }
-                .map(\.description),
+            in_sync_replica_ids: shard.replicas.filter(shard.isActive).map(\.description),
+            copy_floor: state.requiresReplica(shard) ? 2 : 1,
+            absent_replica_ids: absent.isEmpty ? nil : absent,
             slot_count: ownership.count(of: shard.id), slots: ownership.ranges(of: shard.id),
             revision: shard.revision)
     }

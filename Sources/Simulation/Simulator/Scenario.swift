@@ -382,6 +382,10 @@ package struct Scenario: Sendable {
             .secondFault(&$0)
         },
         Scenario("dying-hosts", "a primary loses touch with its only replica") { .dyingHost(&$0) },
+        Scenario("lost-machines", "a machine of a shard with two replicas is sick, then destroyed")
+        {
+            .lostMachine(&$0)
+        },
         Scenario("long-commands", "a primary computes for seconds, and is stuck later") {
             .longCommand(&$0)
         },

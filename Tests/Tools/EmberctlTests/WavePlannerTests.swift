@@ -110,6 +110,14 @@ struct WavePlannerTests {
         #expect(!WavePlanner(borrowed, requiredMembers: 2).allows(["0.1", "1.0"]))
     }
 
+    @Test func `each shard keeps as many members as its own floor asks for`() {
+        var nodes = cluster(shards: 2, size: 3, voters: [])
+        for position in 0..<3 { nodes[position].floor = 2 }
+        let planner = WavePlanner(nodes, requiredMembers: 1)
+        #expect(!planner.allows(["0.1", "0.2"]))
+        #expect(planner.allows(["0.1", "1.1", "1.2"]))
+    }
+
     @Test func `a wave with too many voters or members is not allowed`() {
         let nodes = cluster(shards: 2, size: 3, voters: ["0.0", "0.1", "1.0"])
         #expect(!WavePlanner(nodes, requiredMembers: 1).allows(["0.0", "1.0"]))

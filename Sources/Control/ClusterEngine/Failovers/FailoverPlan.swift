@@ -214,7 +214,10 @@ private struct Judged {
         let hasCaughtUp =
             position.history == situation.shard.primarySince
             && situation.catchUp?.admits(answer.report) == true
-        guard situation.shard.isInSync(anyOf: [node]) || hasCaughtUp else { return .notInSync }
+        // A replica that only the floor keeps listed has every acknowledged write too.
+        var isListed = situation.shard.isInSync(anyOf: [node])
+        if Mutant.absentReplicaPassedOver.isPlanted { isListed = situation.shard.isActive(node) }
+        guard isListed || hasCaughtUp else { return .notInSync }
         return situation.forbids(node) ? .forbidden : .fit
     }
 

@@ -160,9 +160,17 @@ public struct ShardDocument: Codable, Hashable, Sendable {
     /// The IDs of all replicas, whether or not they are in sync.
     public var replica_ids: [String]
     /// The replicas that the cluster has recorded as in sync. With `sync` durability, every reply
-    /// waits for these replicas, and only they can be promoted automatically. With `async`, a
-    /// replica that has caught up can be promoted before it appears here.
+    /// waits for these replicas, and only they and those in `absent_replica_ids` can be promoted
+    /// automatically. With `async`, a replica that has caught up can be promoted before it appears
+    /// here.
     public var in_sync_replica_ids: [String]
+    /// Beta. The number of copies that a write needs. With 2, the primary refuses writes while no
+    /// replica is in sync.
+    public var copy_floor: Int?
+    /// Beta. The last replicas that were in sync, while the shard refuses writes without them. They
+    /// have every acknowledged write, so they can be promoted automatically. Missing if there are
+    /// none.
+    public var absent_replica_ids: [String]?
     /// The number of slots that the shard owns.
     public var slot_count: Int
     /// The slot ranges, in ascending order.
@@ -178,6 +186,8 @@ public struct ShardDocument: Codable, Hashable, Sendable {
         health: String,
         replica_ids: [String],
         in_sync_replica_ids: [String],
+        copy_floor: Int? = nil,
+        absent_replica_ids: [String]? = nil,
         slot_count: Int,
         slots: [SlotRangeDocument],
         revision: UInt64
@@ -189,6 +199,8 @@ public struct ShardDocument: Codable, Hashable, Sendable {
         self.health = health
         self.replica_ids = replica_ids
         self.in_sync_replica_ids = in_sync_replica_ids
+        self.copy_floor = copy_floor
+        self.absent_replica_ids = absent_replica_ids
         self.slot_count = slot_count
         self.slots = slots
         self.revision = revision

@@ -49,6 +49,6 @@ extension ClusterState {
 
 extension ShardDocument {
     init(_ shard: Shard, _ view: ClusterView, _ ownership: SlotOwnership) {
-        self.init(shard, health: view.service(of: shard).name, ownership)
+        self.init(shard, in: view.state, health: view.service(of: shard).name, ownership)
     }
 }

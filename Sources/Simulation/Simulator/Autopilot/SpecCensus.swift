@@ -103,7 +103,7 @@ struct SpecCensus {
             return false
         }
         let refusesWrites =
-            state.settings.requiresReplicas && state.holdsKeys(shard.id)
+            state.requiresReplica(shard) && state.holdsKeys(shard.id)
             && copies(of: shard).allSatisfy { $0 == shard.primary }
         return absence >= (refusesWrites ? min(spec.repairWait, Self.urgentWait) : spec.repairWait)
     }
@@ -152,14 +152,14 @@ struct SpecCensus {
             let left = staying(in: shard).count { !maintenance.nodes.contains($0.id) }
             return maintenance.state == .waiting
                 && members(of: shard).contains { maintenance.nodes.contains($0.id) }
-                && left < (state.settings.requiresReplicas ? 2 : 1)
+                && left < (state.requiresReplica(shard) ? 2 : 1)
         }
     }
 
     /// Whether the shard needs a replica for its writes, and has only failing ones. It then gets a
     /// spare "even if a replica is in a maintenance window" (`autopilot.md`).
     func lacksFollower(_ shard: Shard) -> Bool {
-        state.settings.requiresReplicas
+        state.requiresReplica(shard)
             && members(of: shard).dropFirst().allSatisfy { node in
                 node.isLeaving || isUnreliable(node.id) || longDown.contains(node.id)
                     || absence(of: node.id) ?? .zero >= min(spec.repairWait, Self.urgentWait)

@@ -128,7 +128,7 @@ package func standardCheckers() -> [any Checker] {
         LogMatchingChecker(), DurabilityChecker(), GossipRuleChecker(), MembershipChecker(),
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), ReturnedPrimaryChecker(),
         VersionChecker(), LossRecordChecker(), ContactChecker(), FlushChecker(),
-        CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
+        CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(), FloorChecker(),
         DataPauseChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),
         KeyJobChecker(), MessageChecker(), ScanChecker(), AccessChecker(), FeedChecker(),

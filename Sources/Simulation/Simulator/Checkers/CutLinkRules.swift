@@ -60,11 +60,11 @@ struct CutLinkRules {
         let isConnected = members.allSatisfy { member in
             isWithinReach(member) && members.allSatisfy { isLinked(member, $0) }
         }
-        let lacksReplica = shard.replicas.isEmpty && census.state.settings.requiresReplicas
+        let lacksReplica = shard.replicas.isEmpty && census.state.requiresReplica(shard)
         if isConnected, !lacksReplica, !census.isServed(shard) {
             // "a replica can take 12 s to resume after the link is repaired" (`autopilot.md`).
             let awaitsReplica =
-                census.state.settings.requiresReplicas
+                census.state.requiresReplica(shard)
                 && shard.replicas.allSatisfy { census.wasEverCut($0, shard.primary) }
             add(
                 .reachableShardRefuses, "takes no writes",

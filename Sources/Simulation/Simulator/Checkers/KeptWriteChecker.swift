@@ -60,7 +60,8 @@ final class KeptWriteChecker: Checker {
         defer { inSyncSets[state.timeline] = inSync }
         func forget(_ node: NodeID) { inSync = inSync.mapValues { $0.filter { $0 != node } } }
         switch command {
-        case .setInSync(let shard, _, let members): inSync[shard] = members.map(\.node)
+        case .setInSync(let shard, _, let members):
+            inSync[shard] = members.map(\.node) + (state.shards[shard]?.absentReplicas ?? [])
         case .failOver(let failover):
             var members = inSync[failover.shard]
             // In `async` a replica that has caught up counts as in sync before it is listed.

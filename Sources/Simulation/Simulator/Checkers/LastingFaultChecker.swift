@@ -114,7 +114,7 @@ final class LastingFaultChecker: Checker {
         let mayAct = !census.isMassFailure
         let good = census.copies(of: shard).filter(census.isHealthy)
         let couldServe = good.contains { primary in
-            !census.state.settings.requiresReplicas
+            !census.state.requiresReplica(shard)
                 || census.members(of: shard).contains { census.canFollow($0, primary) }
                 || mayAct && census.hasSpare(for: primary)
         }
@@ -155,7 +155,7 @@ final class LastingFaultChecker: Checker {
         let settings = census.state.settings
         let copies = census.copies(of: shard)
         guard settings.durability == .sync, census.isHealthy(shard.primary), census.isServed(shard),
-            copies.count(where: census.isHealthy) >= (settings.requiresReplicas ? 2 : 1)
+            copies.count(where: census.isHealthy) >= (census.state.requiresReplica(shard) ? 2 : 1)
         else { return [] }
         return copies.filter {
             census.sickness(of: $0) == .diskSlow && census.state.ownImpairment(of: $0) != nil

@@ -149,7 +149,7 @@ final class MaintenanceChecker: Checker {
             }
             // The manual: with `sync`, a shard "has a second in-sync member that is connected to
             // the primary, so that it accepts writes". A shard without slots takes no writes.
-            if tolerance == .none, state.settings.requiresReplicas, state.hasSlots(shard),
+            if tolerance == .none, state.requiresReplica(shard), state.hasSlots(shard),
                 !shard.replicas.contains(where: {
                     reliable?.contains($0) == true && covered[$0] == nil
                 })
@@ -228,7 +228,7 @@ final class MaintenanceChecker: Checker {
             let hasReplica = shard.replicas.contains { id in
                 boots[id].map { copies.contains(Copy(shard: shard.id, node: id, boot: $0)) } == true
             }
-            if state.settings.requiresReplicas, !hasReplica {
+            if state.requiresReplica(shard), !hasReplica {
                 world.fail(.maintenanceCausesOutage, "\(name) has no live replica with its data")
             }
         }

@@ -176,6 +176,12 @@ package enum Rule: String, Sendable {
     case guaranteeOverstated
     /// A node without an option of its own does not flush as the cluster's durability says.
     case durabilityIgnored
+    /// The log takes an in-sync set below its floor, or lowers a floor without an operator.
+    case floorBroken
+    /// A shard with a floor of two acknowledges a write that no replica has.
+    case writeBelowFloor
+    /// A shard with two replicas takes no writes for 5 s after the loss of one machine.
+    case writesNotResumed
     /// The data of a member advances between its report and the leader's choice.
     case dataMovesAfterReport
 

@@ -26,6 +26,7 @@ final class TopologyChecker: Checker {
                 var shard = shard
                 shard.primarySince = 0
                 shard.inSync = []
+                shard.floor = .one
                 return shard
             }
         }

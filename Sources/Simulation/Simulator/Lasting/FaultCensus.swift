@@ -144,7 +144,8 @@ extension FaultCensus: CustomStringConvertible {
             let service = isServed(shard) ? "" : " UNSERVED"
             let name = state.holdsKeys(shard.id) ? "shard \(shard.id.short)\(service)" : "spare"
             let members = members(of: shard).map { describe($0, in: shard) }
-            return "\(name): \(members.joined(separator: ", "))"
+            let floor = shard.floor == .one ? "" : " (floor \(shard.floor))"
+            return "\(name)\(floor): \(members.joined(separator: ", "))"
         }
         return ([head] + lines).joined(separator: " | ")
     }

@@ -16,6 +16,8 @@ enum LastingMode: Equatable, Sendable {
     /// ``StallChecker`` expects that nodes which stall only make the cluster slow (see
     /// "Timeouts follow the machines" in ClusterEngine/DESIGN.md).
     case stalls
+    /// ``FloorChecker`` expects that a shard with a floor of two outlives a machine.
+    case lostMachine
     /// The run is repeated as ``baseline``, and the results are compared.
     case compared
     /// The cluster has its spec, but no node runs the autopilot.

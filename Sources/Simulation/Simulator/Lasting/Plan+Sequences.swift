@@ -43,6 +43,31 @@ extension Plan {
         return plan
     }
 
+    /// A machine of a shard with two replicas is sick for a few seconds, and is then destroyed (see
+    /// "The floor of copies" in EmberCluster/DESIGN.md). It loses packets, or it is the primary's
+    /// and reaches neither replica.
+    static func lostMachine(_ random: inout SplitMix64) -> Plan {
+        let spareCount = random.pick([0, 2])
+        var plan = converged((shards: 1, replicas: 2, spares: spareCount), .lostMachine, &random)
+        plan.promisingShare = 1_000
+        plan.keepingShare = 1_000
+        plan.hasWitness = false
+        plan.clients.thinkTime = 50_000_000
+        // Only with the spares does a primary that is cut off from its replicas reach a quorum.
+        let isCut = spareCount > 0 && random.chance(600)
+        let victim = isCut || random.chance(700) ? 0 : 1 + spareCount + random.below(2)
+        let sickness: Fault.Action =
+            isCut ? .split(1, 3 << UInt64(1 + spareCount)) : .lossy(victim, 300)
+        let length = 2_000 + random.below(2_500)
+        plan.schedule = Schedule([
+            Fault(at: 0, .transfer(random.below(3 + spareCount))),
+            Fault(at: time(2_000), sickness, for: time(length + 100)),
+            Fault(at: time(2_000 + length), .destroy(victim)),
+        ])
+        plan.faultDuration = time(14_000)
+        return plan
+    }
+
     /// The past must not keep the autopilot from helping with the present fault.
     static func secondFault(_ random: inout SplitMix64) -> Plan {
         switch random.below(3) {

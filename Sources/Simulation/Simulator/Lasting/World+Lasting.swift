@@ -36,6 +36,7 @@ extension World {
             switch plan.lasting {
             case .judged, .cutLinks, .evictions: checker(LastingFaultChecker.self)?.judge(census)
             case .stalls: checker(StallChecker.self)?.judge(census)
+            case .lostMachine: checker(FloorChecker.self)?.judge(census)
             case .compared, .baseline, nil: break
             }
         }

@@ -93,11 +93,11 @@ extension ClusterView {
         guard others.count(where: { voters.contains($0.raftID) }) > voters.count / 2 else {
             return false
         }
-        let needed = state.settings.requiresReplicas ? 2 : 1
         let spec = state.automation.spec
         var lack = 0
         var surplus = others.count { state.isSpare($0.id) }
         for shard in state.shards where state.holdsKeys(shard.id) {
+            let needed = state.requiresReplica(shard) ? 2 : 1
             let left = others.count { $0.shard == shard.id }
             if left <= shard.replicas.count {
                 lack += max(0, needed - left)

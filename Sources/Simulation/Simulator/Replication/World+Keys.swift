@@ -34,10 +34,16 @@ extension World {
             storage.drawRefusal() && !threads.hasMigrations && !(hasJobs && isAlone)
             || plan.hasOnlyMaintenances
         var change = SettingsChange(\.durability, .sync)
-        change.set(\.withoutReplicas, to: refuses ? .refuse : .degrade)
+        // A floor can stand in for `refuse` only where every shard has two replicas.
+        var random = streams.stream("floor")
+        let hasTwoReplicas = plan.autopilot?.spec.replicasPerShard ?? 0 >= 2
+        let usesFloors =
+            reference?.state.featureLevel != .seventh
+            && (plan.lasting == .lostMachine || (!refuses || hasTwoReplicas) && random.chance(600))
+        change.set(\.withoutReplicas, to: usesFloors ? .auto : refuses ? .refuse : .degrade)
         propose(.configure(change), at: nodes[0])
         let isDone = run(for: 10_000_000_000) { [self] in
-            reference?.state.settings.durability == .sync && isConverged
+            (reference?.state.settings).map { change.changed($0) == $0 } == true && isConverged
         }
         if !isDone, violation == nil {
             fail(.setupTimedOut, "no settings within 10 s: \(differences)")

@@ -108,6 +108,7 @@ enum MutantPlan {
         case .lastReplicaEvicted, .lostReplicaAwaited: ["dying-hosts"]
         case .switchConfirmedEarly: ["lagging-switch"]
         case .cutOffReplicaReads: ["cut-off-replicas"]
+        case .floorIgnored, .floorNotEnforced, .absentReplicaPassedOver: ["lost-machines"]
         case .departedWritesDropped: ["late-returns"]
         case .oldHashReported, .pausedStillServes, .attemptsMix: ["slot-moves"]
         // Not slot-moves: the target compares the keys of a slot that moves alone.

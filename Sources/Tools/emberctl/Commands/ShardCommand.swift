@@ -44,9 +44,20 @@ struct ShardCommand: ParsableCommand {
                     ("Primary", "\(topology.name(ofNode: state.primary_id))"),
                     ("Persistence", "\(state.persistence ?? "unknown")"),
                     ("Guarantee", "\(state.guarantee ?? "unknown")"),
+                    ("Floor", "\(Self.floor(of: shard, in: topology))"),
                     ("Backlog", "\(Format.bytes(state.backlog_bytes)) of \(limit)"),
                 ]) + (state.replicas.isEmpty ? [] : [""] + table.lines)
             }
+        }
+
+        /// The number of copies that a write needs, and the replicas that writes lack.
+        private static func floor(of shard: ShardDocument, in topology: TopologyDocument) -> String
+        {
+            guard let floor = shard.copy_floor else { return "-" }
+            let text = floor == 1 ? "1 copy" : "\(floor) copies"
+            guard let absent = shard.absent_replica_ids else { return text }
+            let names = absent.map(topology.name(ofNode:)).joined(separator: ", ")
+            return "\(text); writes are refused until a replica is in sync (absent: \(names))"
         }
     }
 

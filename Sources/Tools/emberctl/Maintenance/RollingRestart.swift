@@ -149,10 +149,14 @@ final class RollingRestart {
 
     private func planner(without earlier: Set<String> = []) throws -> WavePlanner {
         let settings = try client.get("/v1/cluster/config", as: ClusterConfigDocument.self).values
+        let keepsWrites = command.change.overrides.allSatisfy { !$0.hasPrefix("stops_") }
+        let shards = keepsWrites ? try client.topology().shards : []
+        let floors = Dictionary(shards.map { ($0.id, $0.copy_floor ?? 1) }, uniquingKeysWith: max)
+        // Nodes of the previous release report no floor, so their settings decide.
         let needsReplica =
             settings["durability"]?.description == "sync"
             && settings["sync_without_replicas"]?.description == "refuse"
-            && command.change.overrides.allSatisfy { !$0.hasPrefix("stops_") }
+            && keepsWrites
         let serving = Set(nodes.filter { $0.slot_count > 0 }.map(\.shard_id))
         let members = nodes.map { node in
             WavePlanner.Node(
@@ -160,7 +164,8 @@ final class RollingRestart {
                 zone: node.zone, isPrimary: node.role == "primary",
                 isVoter: node.raft_role == "voter",
                 mayTakeOver: node.promotion_rule != "must_not",
-                isDone: !pending.contains(node.id) || earlier.contains(node.id))
+                isDone: !pending.contains(node.id) || earlier.contains(node.id),
+                floor: floors[node.shard_id] ?? 1)
         }
         return WavePlanner(members, requiredMembers: needsReplica ? 2 : 1)
     }

@@ -17,6 +17,8 @@ struct WavePlanner {
         var mayTakeOver = true
         /// It has restarted already.
         var isDone = false
+        /// The number of copies that the writes of its shard need.
+        var floor = 1
     }
 
     /// The index of each node's wave, by the node's id.
@@ -34,15 +36,16 @@ struct WavePlanner {
 
     /// - Parameters:
     ///   - nodes: All members, also those that are done.
-    ///   - requiredMembers: So many members of each shard stay: 2 if writes need a replica, else 1.
+    ///   - requiredMembers: So many members of each shard stay, or more if its floor is higher.
     init(_ nodes: [Node], requiredMembers: Int) {
         self.nodes = nodes
         self.requiredMembers = requiredMembers
         shards = Dictionary(grouping: nodes.filter { $0.shard != nil }) { $0.shard ?? "" }
         // Where not even one node can stop, the cluster refuses that and names the override.
         voterLimit = max((nodes.count(where: \.isVoter) - 1) / 2, 1)
-        borrowers = Set(shards.values.filter { $0.count <= requiredMembers }.joined().map(\.id))
-        let surplus = shards.values.reduce(0) { $0 + max($1.count - requiredMembers, 0) }
+        let sizes = shards.values.map { ($0, Self.surplus(of: $0, keeping: requiredMembers)) }
+        borrowers = Set(sizes.filter { $1 == 0 }.flatMap { $0.0.map(\.id) })
+        let surplus = sizes.reduce(0) { $0 + $1.1 }
         spareCount = nodes.count(where: { $0.shard == nil }) + surplus
     }
 
@@ -86,7 +89,14 @@ struct WavePlanner {
     }
 
     /// The most members of this shard that one wave may have.
-    private func limit(of members: [Node]) -> Int { max(members.count - requiredMembers, 1) }
+    private func limit(of members: [Node]) -> Int {
+        max(Self.surplus(of: members, keeping: requiredMembers), 1)
+    }
+
+    /// How many of its members a shard can do without.
+    private static func surplus(of members: [Node], keeping count: Int) -> Int {
+        max(members.count - max(count, members.first?.floor ?? 1), 0)
+    }
 
     private func handoverCount(of members: [Node], in assignment: Assignment) -> Int {
         let successors = members.filter { !$0.isPrimary && $0.mayTakeOver }
