@@ -139,7 +139,7 @@ import WireCodec
     }
 
     /// The replica is 200 bytes behind the last end of the stream that it has heard of.
-    private func lostBytes(in cluster: VirtualCluster) throws -> UInt64? {
+    func lostBytes(in cluster: VirtualCluster) throws -> UInt64? {
         let whole = cluster.report(1)
         cluster.report = { _ in
             StreamReport(position: whole.position, isComplete: true, primaryOffset: 700)

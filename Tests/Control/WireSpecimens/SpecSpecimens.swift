@@ -30,6 +30,8 @@ extension Draw {
             .automate(.specify(spec())), .automate(.specify(nil)),
             .automate(.noteFailures([node()], stopped: [node()], at: time())),
             .automate(.adaptLease(leaseLength())), .automate(.reportKeys(keyOriginReport())),
+            .automate(.reportUncleanRestart(uncleanRestart())),
+            .automate(.confirmSwitch(syncSwitch(), primarySince: counter())),
             .automate(.pause(pause(of: .autopilot))), .automate(.resume(.autopilot)),
             .describeNode(node(), labelled), .describeNode(node(), marked),
             .updateJob(jobID(), .maintenance(.grant(inSyncMembers(), at: time()))),
@@ -47,7 +49,15 @@ extension Draw {
             of: shardID(), primarySince: counter(), origin: counter(), hasKeys: bool(), at: time())
     }
 
+    private mutating func uncleanRestart() -> UncleanRestart {
+        UncleanRestart(of: shardID(), primarySince: counter(), at: time())
+    }
+
+    private mutating func syncSwitch() -> SyncSwitch { SyncSwitch(of: shardID(), at: counter()) }
+
     mutating func addSpec(to state: inout ClusterState) {
+        if bool() { state.automation.losses.uncleanRestarts = OrderedTable([uncleanRestart()]) }
+        if bool() { state.automation.losses.switches = OrderedTable([syncSwitch()]) }
         if bool() {
             let restart = EmptyRestart(id: counter(), shard: shardID(), slots: .all, at: time())
             state.automation.keyOrigins.emptyRestarts = OrderedTable([restart])

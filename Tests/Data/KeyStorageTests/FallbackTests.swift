@@ -25,9 +25,9 @@ import Testing
         return histories
     }
 
-    private func beginCopy(from primary: HistoryChain) throws {
+    private func beginCopy(from primary: HistoryChain, ends: [StreamPosition] = []) throws {
         own.store.follow(primaryOf: primary.current.shard)
-        try own.store.prepareCopy(from: primary, byteCount: 1_000)
+        try own.store.prepareCopy(from: primary, byteCount: 1_000, acknowledgedEnds: ends)
         own.store.beginCopy(at: 1_000_000)
         let other = try KeptStore(SimVolume())
         other.send("SET", "{t1}new", "1")
@@ -39,8 +39,8 @@ import Testing
         try own.flush()
     }
 
-    private func copy(from primary: HistoryChain) throws {
-        try beginCopy(from: primary)
+    private func copy(from primary: HistoryChain, ends: [StreamPosition] = []) throws {
+        try beginCopy(from: primary, ends: ends)
         own.store.endCopy(primary)
         try own.flush()
     }
@@ -84,6 +84,19 @@ import Testing
         try copy(from: successor(at: own.store.offset))
         #expect(own.setAside == [])
         #expect(own.store.keyspace.storedKeyCount() == 1)
+    }
+
+    /// The proof is about this history, about another one, or about more than the primary has.
+    @Test(arguments: [(1, 0, 0), (2, 0, 1), (1, 1, 1)] as [(Revision, UInt64, Int)])
+    func `only writes that were never acknowledged are dropped`(
+        history: Revision, excess: UInt64, entryCount: Int
+    ) throws {
+        let fork = own.store.offset
+        own.run(["SET {t1}late 1"])
+        try own.commit()
+        let end = StreamPosition(history: history, offset: fork + excess)
+        try copy(from: successor(at: fork), ends: [end])
+        #expect(own.setAside.count == entryCount)
     }
 
     /// The files that are set aside after these writes behind a fork, by the ends of their names.

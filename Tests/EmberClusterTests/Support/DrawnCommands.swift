@@ -160,7 +160,16 @@ extension Draw {
                 of: shard.id, primarySince: shard.primarySince, origin: Revision(int(0...3)),
                 hasKeys: bool(), at: 0)
             return .automate(.reportKeys(report))
-        case 2: return .automate(.acknowledge(state.failovers.last?.id ?? 7))
+        case 2:
+            guard bool(), let shard = state.shards[someShard(state)] else {
+                return .automate(.acknowledge(state.failovers.last?.id ?? 7))
+            }
+            let since = shard.primarySince
+            if let pending = state.pendingSwitch(of: shard.id) {
+                return .automate(.confirmSwitch(pending, primarySince: since))
+            }
+            let restart = UncleanRestart(of: shard.id, primarySince: since, at: 0)
+            return .automate(.reportUncleanRestart(restart))
         case 3:
             return .describeNode(
                 someNode(state), NodeDescription(promotion: .mustNot, zone: bool() ? "" : "z"))

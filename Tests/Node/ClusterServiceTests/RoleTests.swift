@@ -88,6 +88,22 @@ import Testing
         #expect(!service(.replicated, replication: replication()).replicaRole(within: nil).holds)
     }
 
+    @Test func `a replica without contact is not ready, and has its role only if it reads`() {
+        var draft = ViewDraft.replicated
+        draft.selfNumber = 3
+        draft.synchronize()
+        let service = service(draft, hasLease: false, replication: replication())
+        func isInSync() -> Bool? { service.readiness.first { $0.name == "in_sync" }?.ok }
+        #expect(isInSync() == true)
+        var view = draft.view
+        view.contactDeadline = service.now()
+        service.published.publish(view, at: service.now())
+        #expect(isInSync() == false)
+        #expect(service.replicaRole(within: nil).reason.contains("lost contact"))
+        service.published.serving.allowsReadsWhenDown = true
+        #expect(service.replicaRole(within: nil).holds)
+    }
+
     @Test func `a replica may be as far behind as the balancer allows`() {
         #expect(replica(replication(), within: .milliseconds(12)).holds)
         let late = replica(replication(), within: .milliseconds(11))

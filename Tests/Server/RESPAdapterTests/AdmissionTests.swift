@@ -52,6 +52,26 @@ import Testing
         #expect([read, write].map { verdict($0, published) } == ["readCopy", "wait for service"])
     }
 
+    @Test(arguments: [KeyspaceKind.slots, .databases])
+    func `a replica without contact refuses reads, unless it may read when down`(
+        keyspace: KeyspaceKind
+    ) {
+        var fixture = ClusterFixture()
+        fixture.selfID = ClusterFixture.replica
+        fixture.selfAddress = ClusterFixture.address(3)
+        fixture.keyspace = keyspace
+        var view = fixture.view
+        let published = PublishedState(view: view)
+        let read = ServingGate.Request(own, readsCopies: keyspace == .slots)
+        #expect(verdict(read, published) == "readCopy")
+        view.contactDeadline = .zero
+        published.publish(view, at: .zero)
+        #expect(verdict(read, published) == "\(Refusal.cutOff(keyspace))")
+        #expect(verdict(.init(.anywhere), published) == "serveWithoutLease")
+        published.serving.allowsReadsWhenDown = true
+        #expect(verdict(read, published) == "readCopy")
+    }
+
     @Test func `a slot whose primary is gone is down, and not without an owner`() {
         let routing = RoutingSnapshot(
             state: ClusterFixture().state, selfID: ClusterFixture.first, member: .init(1),

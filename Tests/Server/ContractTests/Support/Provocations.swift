@@ -80,6 +80,7 @@ struct Provocation {
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
             return (troubleArchive(code) ?? whole, code == .archiveDiverged)
         case .keysFlushed, .slotsEmptied, .shardRestartedEmpty: return (loseKeys(code), true)
+        case .writeLoss: return (loseWrites(), true)
         case .dataSetAside: return (setDataAside(), true)
         case .openSlot: return (openSlot(), false)
         case .failoverDisabled, .failoverPaused:
@@ -144,6 +145,13 @@ struct Provocation {
     private func loseKeys(_ code: Finding.Code) -> String {
         if code == .shardRestartedEmpty { return restartEmpty() }
         return code == .keysFlushed ? Exchanges.flushKeys(cluster) : Exchanges.emptySlots(cluster)
+    }
+
+    /// - Returns: The subject of a failover whose loss is unknown.
+    private func loseWrites() -> String {
+        let position = StreamPosition(history: 1, offset: 9)
+        failOver(among: [FailoverCandidate(node: nodes[3], position: position, verdict: .fit)])
+        return "operation:\(state.failovers.last?.operationID.description ?? "")"
     }
 
     /// The first shard has keys, and then a primary whose data begins with its failover.
@@ -298,10 +306,10 @@ struct Provocation {
         cluster.apply(.setInSync(shard.id, primarySince: shard.primarySince, members.sorted()))
     }
 
-    private func failOver() {
+    private func failOver(among candidates: [FailoverCandidate] = []) {
         guard let shard = state.shards[shards[0]], let next = shard.replicas.first else { return }
         let account = FailoverAccount(
-            mode: .forced, cause: .leaseExpired, fence: .expired, candidates: [],
+            mode: .forced, cause: .leaseExpired, fence: .expired, candidates: candidates,
             beganAt: StubCluster.created)
         cluster.apply(
             .failOver(
