@@ -36,7 +36,7 @@ from Tests.System.Support.culprits import (
     slow_script,
     tags_at,
 )
-from Tests.System.Support.machines import LibraryFaults
+from Tests.System.Support.machines import FaultyCluster
 from Tests.System.Support.processes import Repeater, entered, wait_until
 from Tests.System.Support.resp import request_rate
 from Tests.System.Support.tools import Failure, report
@@ -52,16 +52,6 @@ CULPRITS = {
     "flood": lambda node, tag, _: flood(node, tag),
     "disk": lambda node, *_: slow_disk(node.faults),
 }
-
-
-class FaultyCluster(Cluster):
-    """Each node has `faults`, with which its disk becomes slow."""
-
-    def make_node(self, port, **settings):
-        node = super().make_node(port, **settings)
-        node.faults = LibraryFaults(node.directory)
-        node.prefix = node.faults.preload
-        return node
 
 
 class Sample(NamedTuple):

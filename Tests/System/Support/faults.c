@@ -26,6 +26,7 @@ struct faults {
     int64_t fsync_hangs;
     int64_t clock_offset_seconds;
     int64_t read_delay_ms;
+    int64_t fsync_delay_ms;
 };
 
 // The constructors of other libraries may read the clock before the file is mapped.
@@ -63,7 +64,7 @@ ssize_t pread64(int file, void *bytes, size_t count, off64_t offset) {
 }
 
 static void delay_fsync(void) {
-    sleep_ms(faults->disk_delay_ms);
+    sleep_ms(faults->disk_delay_ms + faults->fsync_delay_ms);
     while (faults->fsync_hangs) sleep_ms(10);
 }
 

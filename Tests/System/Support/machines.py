@@ -10,6 +10,7 @@ import struct
 import tempfile
 import uuid
 
+from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.network import Host, clean_up
 from Tests.System.Support.processes import end
 from Tests.System.Support.tools import Failure, needing, require_swift, run
@@ -21,7 +22,7 @@ UNFLUSHED_SECONDS = 2.5
 # Stops a file system at once, and writes neither its cached data nor its journal.
 EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 # The fields of `struct faults` in faults.c.
-FAULTS = "disk_delay_ms", "fsync_hangs", "clock_offset_seconds", "read_delay_ms"
+FAULTS = "disk_delay_ms", "fsync_hangs", "clock_offset_seconds", "read_delay_ms", "fsync_delay_ms"
 # A node recognizes a power cut by a new boot id. `ip netns exec` keeps this mount private.
 WITH_BOOT_ID = 'mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@"'
 # Not even SIGKILL ends a process that waits for a frozen file system, so thaw the disk first.
@@ -54,6 +55,10 @@ class LibraryFaults:
         """Each `pwrite`, `fsync` and `fdatasync` takes so much longer."""
         return self.injecting("disk_delay_ms", milliseconds)
 
+    def slow_fsync(self, milliseconds: int) -> contextlib.AbstractContextManager[None]:
+        """Each `fsync` and `fdatasync` takes so much longer."""
+        return self.injecting("fsync_delay_ms", milliseconds)
+
     def slow_reads(self, milliseconds):
         """Each `pread` takes so much longer, so a small store loads like a large one."""
         return self.injecting("read_delay_ms", milliseconds)
@@ -74,6 +79,16 @@ class LibraryFaults:
                 yield
             finally:
                 os.pwrite(file.fileno(), bytes(8), offset)
+
+
+class FaultyCluster(Cluster):
+    """Each node has `faults`, with which its disk becomes slow."""
+
+    def make_node(self, port, **settings):
+        node = super().make_node(port, **settings)
+        node.faults = LibraryFaults(node.directory)
+        node.prefix = node.faults.preload
+        return node
 
 
 class Machine(Host, LibraryFaults):
