@@ -103,7 +103,7 @@ struct ReplicationPicture {
         info.field("role", "master")
         info.field("connected_slaves", replicas.count)
         // Redis counts those that its own rule for writes accepts.
-        let inSync = view.selfNode.flatMap { view.state.shards[$0.shard] }?.inSync ?? []
+        let inSync = view.selfNode.flatMap { view.state.shards[$0.shard] }?.activeInSync ?? []
         info.field("min_slaves_good_slaves", inSync.count { $0.node != view.selfID })
         for (number, replica) in replicas.enumerated() {
             let address = replica.address
