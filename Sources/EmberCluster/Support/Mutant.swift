@@ -150,6 +150,8 @@ public enum Mutant: String, CaseIterable, Sendable {
 
     // Writes that were promised.
     case promiseBroken = "promise-broken"
+    case removalNotAwaited = "removal-not-awaited"
+    case barrierNotRaised = "barrier-not-raised"
     case oldAssignmentFollowed = "old-assignment-followed"
 
     // Joining and leases.

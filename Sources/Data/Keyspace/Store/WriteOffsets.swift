@@ -45,6 +45,7 @@ struct WriteOffsets: ~Copyable {
         mask = UInt32(Self.entryCount - 1)
         entries.initialize(repeating: 0, count: Self.entryCount)
         barrier.pointee = offset
+        if Mutant.barrierNotRaised.isPlanted { barrier.pointee = 0 }
     }
 
     @inline(__always)
@@ -58,6 +59,7 @@ extension StorePartition {
     /// The present unit changes the key.
     @inline(__always)
     func noteWrite(of hash: UInt32, isRemoval: Bool = false) {
+        if Mutant.removalNotAwaited.isPlanted, isRemoval { return }
         effects?.setAtEndOfUnit(writeOffsets.entry(of: hash))
     }
 

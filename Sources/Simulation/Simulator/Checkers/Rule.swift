@@ -162,6 +162,8 @@ package enum Rule: String, Sendable {
     case shardNotServed
     /// An acknowledged write is lost although the manual allows no such loss.
     case acknowledgedWriteLost
+    /// A reply of a primary shows a write that could not be acknowledged yet.
+    case unsafeWriteShown
     /// In `sync`, a replica that was not in sync replaces a primary with damaged files.
     case staleReplicaPromoted
     /// A restarted replica replaces a primary that is still loading its keys.

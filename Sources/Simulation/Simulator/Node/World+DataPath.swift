@@ -32,6 +32,8 @@ struct HeldReply {
     let primarySince: Revision
     /// The end of the stream behind the command, if that was a write.
     let written: HistoryPosition?
+    /// The last write that the reply shows, as far as ``VisibleWriteChecker`` knows.
+    let shown: HistoryPosition?
 }
 
 private func text(_ words: [[UInt8]]) -> String {
@@ -46,11 +48,14 @@ struct WrittenReply {
     let lease: ReplyLease?
     /// As in ``HeldReply``.
     let written: HistoryPosition?
+    var shown: HistoryPosition?
 }
 
 extension World {
     /// How often held replies are checked when nothing is released, as in the product.
     private static let heldCheckInterval: Int64 = 100_000_000
+
+    private var visibleWrites: VisibleWriteChecker? { checker(VisibleWriteChecker.self) }
 
     /// When the published state is polled next while requests wait for a lease, as in the product.
     private func nextPoll(of process: SimProcess?) -> Int64 {
@@ -127,9 +132,12 @@ extension World {
         guard slot != nil else { return answer(request, reply) }
         let position = store.offset > offset ? store.position : nil
         noteServed(behind: position, at: node, process)
+        let shown = visibleWrites?.lastWrite(
+            shownBy: Array(writer.bytes), to: request, written: position, at: process)
         send(
             WrittenReply(
-                request: request, reply: reply, lease: process.gate.replyLease, written: position),
+                request: request, reply: reply, lease: process.gate.replyLease, written: position,
+                shown: shown),
             behind: writer.dependency, since: process.gate.routing.primarySince, at: node, process)
     }
 
@@ -145,6 +153,7 @@ extension World {
         if let offset = process.published.effects.unsafeOffset(for: dependency) {
             return hold(written, until: offset, since: primarySince, at: node, process)
         }
+        visibleWrites?.released(written.shown, by: node, in: self)
         if node.writeLatency > 0, time < process.busyUntil {
             return schedule(.flush(written), for: node, at: process.busyUntil)
         }
@@ -163,6 +172,7 @@ extension World {
         }
         guard let lease = written.lease else { return answer(written.request, written.reply) }
         for checker in checkers { checker.released(under: lease, by: node, in: self) }
+        visibleWrites?.sent(written.shown, by: node, in: self)
         noteAcknowledged(written.written, by: node)
         answer(written.request, written.reply)
     }
@@ -201,7 +211,9 @@ extension World {
         effects.sendAll()
         effects.noteWaiting(1)
         process.held.hold(
-            HeldReply(request: request, reply: reply, primarySince: since, written: written),
+            HeldReply(
+                request: request, reply: reply, primarySince: since, written: written,
+                shown: composed.shown),
             until: offset, primarySince: since, at: process.gate.refreshedAt)
         checkHeld(node)
     }
@@ -404,6 +416,8 @@ extension World {
                 for checker in checkers {
                     checker.released(since: held.primarySince, by: node, in: self)
                 }
+                visibleWrites?.released(held.shown, by: node, in: self)
+                visibleWrites?.sent(held.shown, by: node, in: self)
                 noteAcknowledged(held.written, by: node)
                 answer(held.request, held.reply)
             case .close(let held), .write(let held):

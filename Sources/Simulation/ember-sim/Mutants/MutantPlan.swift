@@ -97,6 +97,7 @@ enum MutantPlan {
             .handoverDropsReplies, .waitCountsSent, .writersNeverWait, .unsentEffectsDropped,
             .repliesBeforeEffects, .fullLinkNeverFed:
             ["failovers", "databases"]
+        case .removalNotAwaited, .barrierNotRaised: ["failovers", "databases"]
         case .lastEffectsUnread: ["last-effects"]
         case .unfinishedBaseCounts, .oldKeysRemovedEarly: ["power-cuts", "failovers"]
         case .unwrittenAcknowledged: ["full-key-disks"]
