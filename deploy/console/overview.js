@@ -57,8 +57,10 @@ function recentFailover() {
       Date.now() - Date.parse(created_at) < FAILOVER_MEMORY,
   );
   if (!last) return null;
+  const { lost_bytes, is_restarted_empty, write_loss } = last.failover;
+  const mildTone = write_loss === "possible" ? "warn" : "info";
   return notice(
-    last.failover.lost_bytes > 0 || last.failover.is_restarted_empty ? "bad" : "info",
+    lost_bytes > 0 || is_restarted_empty ? "bad" : mildTone,
     ["Shard ", subjectLink(last.subject), " failed over at ", time(last.created_at)],
     ` (${failoverReason(last)}; ${lossSummary(last.failover)})`,
     others.length > 0 && `, after ${plural(others.length, "other failover")} within an hour`,

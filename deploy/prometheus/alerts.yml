@@ -231,6 +231,13 @@ groups:
           summary: "A failover in {{ $labels.job }} lost acknowledged writes"
           action: >-
             Check GET /v1/failovers for the amount. Set durability to sync to prevent such losses.
+      - alert: WritesMayBeLost
+        expr: max by (job, shard_id) (ember_shard_write_loss) == 1
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#writesmaybelost
+          summary: "Shard {{ $labels.shard_id }} may have lost acknowledged writes"
+          action: "GET /v1/cluster/findings has the time and the cause, as the finding write_loss."
       - alert: AutomationPausedLong
         expr: max by (job, scope) (ember_cluster_paused) == 1
         for: 2h

@@ -59,7 +59,7 @@ public struct ClusterSettings: Hashable, Sendable {
     /// The maximum replication lag for an automatic failover in ``Durability/async``. A replica
     /// that lagged more than this when its primary was last heard is not promoted automatically.
     /// Default 10 s. Higher: more writes can be lost. Lower: a slow replica leaves its shard
-    /// without a successor.
+    /// without a successor. A replica also refuses reads after this time without a leader.
     public var lagMax = Duration.seconds(10)
     /// How long a primary serves after it has asked for its lease, while no machines stall (see
     /// "Leases" in ClusterEngine/DESIGN.md). Higher: a failover without proof of death waits longer

@@ -53,6 +53,8 @@ tests:
         values: '0x400'
       - series: 'ember_failover_lost_bytes_total{job="c",instance="a"}'
         values: '0x400'
+      - series: 'ember_shard_write_loss{shard_id="s1",job="c",instance="a"}'
+        values: '0x400'
       - series: 'ember_cluster_paused{scope="failover",job="c",instance="a"}'
         values: '0x400'
       - series: 'ember_disk_fsync_duration_seconds_bucket{le="0.1",job="c",instance="a"}'
@@ -160,6 +162,8 @@ tests:
         values: '1x400'
       - series: 'ember_failover_lost_bytes_total{job="c",instance="a"}'
         values: '0+100x400'
+      - series: 'ember_shard_write_loss{shard_id="s1",job="c",instance="a"}'
+        values: '1x400'
       - series: 'ember_cluster_paused{scope="failover",job="c",instance="a"}'
         values: '1x400'
       - series: 'ember_disk_fsync_duration_seconds_bucket{le="0.1",job="c",instance="a"}'
@@ -223,6 +227,7 @@ tests:
           - { labels: '{alertname="FailoverSkipped"}', value: 1 }
           - { labels: '{alertname="FailoverBlocked"}', value: 1 }
           - { labels: '{alertname="WritesLost"}', value: 1 }
+          - { labels: '{alertname="WritesMayBeLost"}', value: 1 }
           - { labels: '{alertname="AutomationPausedLong"}', value: 1 }
           - { labels: '{alertname="DiskSlow"}', value: 1 }
           - { labels: '{alertname="DiskAlmostFull"}', value: 1 }

@@ -266,9 +266,9 @@ extension Setting {
             Setting(
                 "allow-reads-when-down", \.allowsReadsWhenDown, .flag,
                 help: """
-                    serve reads, which may be stale, even while this primary considers the \
-                    cluster down; CONFIG SET cluster-allow-reads-when-down changes it until \
-                    the next start
+                    serve reads, which may be stale, even as a primary without a lease or as a \
+                    replica without contact with the cluster; CONFIG SET \
+                    cluster-allow-reads-when-down changes it until the next start
                     """),
         ]
     }
