@@ -55,7 +55,7 @@ def test_a_power_cut_just_after_the_switch_to_async_loses_only_later_writes():
         lost, doubled = ledger.audit(cluster)
         assert ([when for when in lost if when < switched], doubled) == ([], 0)
         # No member's files may have claimed that they have every acknowledged write.
-        assert all(each["lost_bytes"] != 0 for each in cluster.failovers())
+        assert all(each["write_loss"] != "none" for each in cluster.failovers())
         await_guarantee(cluster, "async", *["everysec"] * 3)
 
 
