@@ -413,7 +413,8 @@ package struct FindingRules: Sendable {
         let needsUnsafe =
             (!isAlive || isDamaged) && !hasSuccessor && acceptsChanges
             && shard.replicas.contains { view.health(of: $0).isPresent }
-        let absent = shard.absentReplicas.first { !view.health(of: $0).isPresent }
+        let absentRemedy = shard.absentReplicas.first { !view.health(of: $0).isPresent }
+            .map { "; or start \(name($0)), which has every acknowledged write" }
         let unsafeRemedy = """
             if the primary\(isDamaged ? "'s append-only log" : "") is permanently lost, accept the \
             loss of the writes that the replicas lack with 'emberctl failover \(shard.id.short) \
@@ -430,7 +431,7 @@ package struct FindingRules: Sendable {
                 : "\(slots) are not served: \(primary) is down",
             remedy: (isAlive ? "check /readyz?verbose on that node" : "start that node")
                 + (hasSuccessor ? ", or fail over to a replica" : "; no replica can take over")
-                + (absent.map { "; or start \(name($0)), which has every acknowledged write" } ?? "")
+                + (absentRemedy ?? "")
                 + (needsUnsafe ? "; \(unsafeRemedy)" : "")
                 + (lost.map { "; \($0.remedy)" } ?? ""),
             lost?.commands ?? .only(canFailOver ? failover : members))
