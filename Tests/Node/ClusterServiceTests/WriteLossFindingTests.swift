@@ -51,9 +51,10 @@ import Testing
         #expect(findings().isEmpty)
 
         try failOver(losing: 70)
-        let evidence = findings().map(\.evidence)
-        #expect(evidence.count == 1)
-        #expect(evidence.allSatisfy { $0.contains("has lost 70 bytes") && $0.contains("2 times") })
+        #expect(findings().map { $0.evidence.contains("has lost 70 bytes") } == [true])
+        try failOver(losing: nil)
+        let total = "3 such events within a day, which have lost at least 70 bytes"
+        #expect(findings().map { $0.evidence.hasSuffix(total) } == [true])
     }
 
     @Test mutating func `an unclean restart is a finding without a failover`() {

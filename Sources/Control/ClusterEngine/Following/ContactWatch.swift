@@ -25,7 +25,7 @@ struct ContactWatch: Sendable {
     /// missed. Otherwise a user who was deleted meanwhile could read again for a moment.
     ///
     /// - Parameters:
-    ///   - heard: The last sign of a leader with a quorum; nil if none is remembered.
+    ///   - heard: When a leader with a quorum was last heard of; nil if none is remembered.
     ///   - limit: The cluster's `max_lag_ms`.
     mutating func update(heard: Instant?, applied: LogIndex, limit: Duration, at now: Instant) {
         if let heard, now < deadline || applied >= heardCommit {
@@ -40,11 +40,11 @@ extension ClusterEngine {
     /// Extends this node's contact with the cluster, if it has heard of a leader.
     mutating func watchContact(at now: Instant) {
         // A leader that wakes from a freeze may have been replaced, so only its quorum counts.
-        let signs =
+        let contacts =
             raft.isLeader
             ? [raft.status.quorumContact.map { min($0, now) }]
             : [raft.lastHeardLeader, guide.hint.flatMap { $0.isDoubted ? nil : $0.confirmedAt }]
-        let heard = signs.compactMap(\.self).max()
+        let heard = contacts.compactMap(\.self).max()
         let hadContact = now < guide.contact.deadline
         let limit = state.settings.lagMax
         guide.contact.update(heard: heard, applied: applied, limit: limit, at: now)

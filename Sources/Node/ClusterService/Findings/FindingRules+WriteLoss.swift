@@ -30,6 +30,10 @@ private enum LossEvent {
         }
     }
 
+    var knownLostBytes: UInt64 {
+        if case .failover(let record) = self { record.knownLostBytes } else { 0 }
+    }
+
     var subject: String {
         switch self {
         case .failover(let record): "operation:\(record.operationID)"
@@ -45,16 +49,16 @@ extension ClusterState {
             .map(\.last.shard)
     }
 
-    /// The latest loss of each shard within a day, and the number of its losses in that time. So a
-    /// shard that keeps failing makes one finding.
-    fileprivate func recentLosses(at wallTime: Int64) -> [(last: LossEvent, count: Int)] {
+    /// The latest loss of each shard within a day, with all its losses in that time. So a shard
+    /// that keeps failing makes one finding.
+    fileprivate func recentLosses(at wallTime: Int64) -> [(last: LossEvent, all: [LossEvent])] {
         let events =
             failovers.filter(isReported).map(LossEvent.failover)
             + uncleanRestarts.map(LossEvent.restart)
         let recent = events.filter { $0.time > wallTime - FindingRules.lossMemory }
         return Dictionary(grouping: recent, by: \.shard).values
             .compactMap { events in
-                events.max { $0.revision < $1.revision }.map { (last: $0, count: events.count) }
+                events.max { $0.revision < $1.revision }.map { (last: $0, all: events) }
             }
             .sorted { $0.last.revision < $1.last.revision }
     }
@@ -73,10 +77,10 @@ extension ClusterState {
 
 extension FindingRules {
     var writeLosses: [Finding] {
-        state.recentLosses(at: wallTime).map { event, count in
-            let total = count > 1 ? "; this has happened \(count) times within a day" : ""
-            return Finding(
-                .writeLoss, of: event.subject, since: event.time, evidence(of: event) + total,
+        state.recentLosses(at: wallTime).map { event, all in
+            Finding(
+                .writeLoss, of: event.subject, since: event.time,
+                evidence(of: event) + total(of: all),
                 remedy: remedy(for: event),
                 recovery: .request(method: "GET", path: path(of: event)))
         }
@@ -105,6 +109,14 @@ extension FindingRules {
         return "a failover of \(shard) has lost \(bound)\(record.knownLostBytes) bytes of writes"
     }
 
+    /// A later loss that is only possible must not hide an earlier one that is certain.
+    private func total(of events: [LossEvent]) -> String {
+        guard events.count > 1 else { return "" }
+        let byteCount = events.reduce(UInt64(0)) { $0 &+ $1.knownLostBytes }
+        return "; the shard has had \(events.count) such events within a day"
+            + (byteCount > 0 ? ", which have lost at least \(byteCount) bytes" : "")
+    }
+
     private func remedy(for event: LossEvent) -> String {
         var steps = ["check the application's writes from just before that time, and repeat them"]
         if case .failover(let record) = event, record.primary != record.formerPrimary {
@@ -112,6 +124,8 @@ extension FindingRules {
         }
         if state.settings.durability == .async {
             steps.append("to prevent such losses, set durability to sync")
+        } else {
+            steps.append("check that no node of the shard has --persistence everysec or none")
         }
         return (steps + ["to accept the loss, dismiss this finding"]).joined(separator: "; ")
     }
