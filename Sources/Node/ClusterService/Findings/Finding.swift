@@ -37,8 +37,9 @@ package struct Finding: Hashable, Sendable {
         /// during and after the cutover of an export. It is a warning after an import that has not
         /// succeeded.
         case slotsClosed = "slots_closed"
-        /// A shard serves reads but refuses writes, because its disk or its memory is full, or
-        /// because no replica is in sync.
+        /// A shard refuses writes, because its disk or its memory is full, or because no replica is
+        /// in sync. It serves reads of the keys that it knows to be durable. After a failover or
+        /// restart, that may be none until a replica returns.
         case writesRefused = "writes_refused"
         /// A node refuses new Redis connections, because it has reached `maxclients` or has no file
         /// descriptors left. Its check `connections` fails. The finding ends 15 seconds after the
