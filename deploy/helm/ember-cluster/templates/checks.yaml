@@ -49,7 +49,7 @@ only in `helm install` and `helm upgrade`.
 {{- with $founded := include "ember.founded" . }}
 {{- $durability := include "ember.foundedDurability" $ }}
 {{- if ne $durability (include "ember.durability" $) }}
-{{- fail (printf "the value `durability` applies only to a new cluster, and this one was founded with %s; remove the value, and run `emberctl config set durability=%s` in a pod" $durability $.Values.durability) }}
+{{- fail (printf "the value `durability` applies only to a new cluster, and this one was founded with %s; remove the value, and run `emberctl config set durability=%s%s` in a pod" $durability $.Values.durability (eq $durability "sync" | ternary " --override loses_keys" "")) }}
 {{- else if eq $founded (include "ember.founding" $) }}
 {{- else if $.Release.IsInstall }}
 {{- fail (printf "the claims data-%s-* hold an earlier cluster with other founders or another keyspace; install with %s, or delete these PersistentVolumeClaims and their data" $name $founded) }}
