@@ -50,8 +50,10 @@ package struct KeyDiskState: Hashable, Sendable {
     /// Whether the data thread has work now.
     ///
     /// - Parameter isReplica: Whether it acknowledges effects to a primary.
-    package func wakesDataThread(after old: KeyDiskState, isReplica: Bool) -> Bool {
-        flushed != old.flushed && (flushesFirst && isReplica || old.flushed < awaited)
+    package func wakesDataThread(after old: KeyDiskState, isReplica: @autoclosure () -> Bool)
+        -> Bool
+    {
+        flushed != old.flushed && (flushesFirst && isReplica() || old.flushed < awaited)
             || mayRewrite && !old.mayRewrite || admission.isStalled != old.admission.isStalled
             || admission.delaysWrites != old.admission.delaysWrites
     }
