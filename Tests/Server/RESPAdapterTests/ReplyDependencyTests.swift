@@ -209,6 +209,22 @@ import Testing
         }
     }
 
+    @Test(arguments: Laggard.allCases)
+    func `an expired key is absent while its removal could not become durable`(
+        _ laggard: Laggard
+    ) async throws {
+        try await withScene(laggard) { scene in
+            scene.node.keyspace.setExpiryPaused(true)
+            let writer = try await scene.hold("SET {a}old 1 PX 1")
+            scene.release()
+            try await writer.expectReply(is: "+OK\r\n")
+            scene.abandon()
+            try await Task.sleep(for: .milliseconds(5))
+            scene.node.keyspace.setExpiryPaused(false)
+            try await scene.client.expectInline("GET {a}old", is: "$-1\r\n")
+        }
+    }
+
     // MARK: Messages
 
     private static let publishingRequests = [

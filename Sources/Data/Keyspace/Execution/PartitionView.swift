@@ -37,7 +37,9 @@ struct PartitionView: ~Copyable {
     /// Looks up the key at a position of the request. That is no access, no hit and no miss.
     @inline(__always)
     mutating func locate(_ call: KeyspaceCall, _ position: Int, isRead: Bool) -> Lookup {
-        partition.find(call.arguments[position], in: call.slot, now: call.time, isRead: isRead)
+        partition.find(
+            call.arguments[position], in: call.slot, now: call.time, isRead: isRead,
+            hasDiskRoom: call.diskByteLimit > 0)
     }
 
     /// Whether some keys of the slot may be on another node, because they are being moved.
@@ -45,7 +47,8 @@ struct PartitionView: ~Copyable {
 
     /// Looks up a key of the request's slot that the request does not name, in order to read it.
     mutating func read(_ key: UnsafeRawBufferPointer, _ call: KeyspaceCall) -> Entry? {
-        let lookup = partition.find(key, in: call.slot, now: call.time, isRead: true)
+        let lookup = partition.find(
+            key, in: call.slot, now: call.time, isRead: true, hasDiskRoom: call.diskByteLimit > 0)
         countRead(at: lookup, of: key)
         if call.tracker.touchesKeys, let entry = lookup.entry { touch(entry) }
         return lookup.entry

@@ -248,9 +248,13 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     }
 
     /// Looks the key up. A key whose time has come is not found; a primary also removes it.
+    ///
+    /// - Parameter hasDiskRoom: Without room a read removes nothing, because no reply on the key
+    ///   could leave until the disk has the removal.
     @inline(__always)
     mutating func find(
-        _ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64, isRead: Bool = false
+        _ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64, isRead: Bool = false,
+        hasDiskRoom: @autoclosure () -> Bool = true
     ) -> Lookup {
         let hash = hash(of: key)
         let table = layout.tableIndex(of: slot)
@@ -264,7 +268,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         {
             if Mutant.replicaShowsExpired.isPlanted, role == .replica { return lookup }
             lookup.location = nil
-            guard isRead ? authority.mayWriteUnasked : role == .primary else { return lookup }
+            let removes = isRead ? authority.mayWriteUnasked && hasDiskRoom() : role == .primary
+            guard removes else { return lookup }
             removeExpired(entry, now: now)
         }
         if !isRead, let entry = lookup.entry { willChange(entry) }
