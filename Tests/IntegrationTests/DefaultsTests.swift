@@ -35,6 +35,11 @@ extension RealProcesses {
                     try await node.start(with: given)
                     try await Cluster.wait([node.client])
                     try await expect(durability, at: [node])
+                    if given == opposite {
+                        try await eventually(
+                            "the node says that it ignores the option",
+                            holds: { node.logText.contains("applies only at its first start") })
+                    }
                     try await node.kill()
                 }
             }

@@ -59,6 +59,8 @@ package struct ChangePlan: Hashable, Sendable {
         case targetsSilent(JoinTarget, count: Int)
         case isMember(JoinTarget)
         case survivesNoFailure
+        /// The new cluster would have `async` durability, and the request does not ask for that.
+        case inheritsAsync
         /// The zones of `count` nodes are unknown. The first of these nodes is given.
         case zonesUnknown(JoinTarget, count: Int)
         /// `shardCount` shards would have two members in the same zone.
@@ -220,6 +222,9 @@ extension ClusterService {
         } else {
             if let entry = manifest.durabilityEntry(in: view.state) {
                 plan.steps.append(.change(ChangeSummary(entry, in: view.state.id)))
+            }
+            if manifest.durability == nil, view.state.settings.durability == .async {
+                plan.warnings.append(.inheritsAsync)
             }
             try plan.arrange(manifest, in: zones, view.state)
             plan.addSpec(of: manifest, in: view.state)

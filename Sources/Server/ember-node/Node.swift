@@ -124,6 +124,9 @@ struct Node {
             Task { await MaintenanceGranter(service).run() }, Task { await service.runArchive() },
             Task { await ShardRecoveryRunner(service).run() },
             Task { await UsageSampler(service).run() },
+            Task { [log, engine = settings.engine] in
+                await warnOfIgnoredDurability(in: engine, of: service, log)
+            },
             Task { [log] in await KeyOriginReporter(service).run { Self.warn(of: $0, log) } },
             Task { [log] in await UncleanRestartReporter(service).run { Self.warn(of: $0, log) } },
         ]

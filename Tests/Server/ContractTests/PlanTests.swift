@@ -132,6 +132,21 @@ struct PlanTests {
         #expect(plan.blockers == [])
     }
 
+    @Test(arguments: ClusterSettings.Durability.allCases, [true, false])
+    func `a bootstrap warns of async unless it names a durability`(
+        own: ClusterSettings.Durability, isNamed: Bool
+    ) throws {
+        var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
+        let address = StubCluster.address(0)
+        _ = state.apply(
+            .found(founder: nodes[0], address: address, at: .highest, durability: own), at: 1)
+        let manifest = BootstrapManifest(nodes: [target(0)], durability: isNamed ? .async : nil)
+        let plan = try ClusterService.planBootstrap(
+            manifest, idempotencyKey: nil, in: StubCluster.view(state, applied: 1))
+        #expect(plan.warnings.contains(.inheritsAsync) == (own == .async && !isNamed))
+        #expect(plan.steps.count == (own == .sync && isNamed ? 2 : 1))
+    }
+
     @Test func `a removal is blocked while the node serves`() throws {
         let serving = try ClusterService.planRemoval(of: nodes[0], in: view)
         let node = try #require(view.state.nodes[nodes[0]])

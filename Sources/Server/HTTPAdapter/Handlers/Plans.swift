@@ -112,6 +112,11 @@ extension ChangePlan.Warning {
             a cluster of fewer than three nodes cannot tolerate a node failure; use at least three \
             nodes for high availability
             """
+        case .inheritsAsync:
+            """
+            the cluster would have async durability like the node that serves this request, so a \
+            failure could lose acknowledged writes; to prevent that, ask for the durability 'sync'
+            """
         case .everySlotIsAssigned: "all slots are already assigned; nothing would change"
         case .removesThisNode: "the node to be removed is the one serving this request"
         case .nodeIsAbsent:
