@@ -142,7 +142,10 @@ import Testing
             try await watcher.expectInline("WATCH {a}old", is: "+OK\r\n")
             try await watcher.expectInline("MULTI", is: "+OK\r\n")
             try await scene.hold("SET {a}old 2")
-            try await scene.hold("EXEC", on: watcher)
+            // The memory of the watch is freed, and only the two replies are left.
+            try await watcher.send("EXEC\r\n")
+            try await scene.client.wait { scene.node.server.heldBytes == 10 }
+            #expect(watcher.unreadByteCount == 0)
             scene.release()
             try await watcher.expectReply(is: "*-1\r\n")
         }
