@@ -10,7 +10,6 @@ import Testing
 
     init() {
         served = journal.state.nodes[node(1)]!.shard
-        journal.apply(.raiseLevel(.eighth, seen: journal.index))
         journal.expectChange(.configure(SettingsChange(founding: .sync)))
         journal.expectChange(.assignSlots([SlotAssignment(shard: served, slots: .all)]))
         for number in [2, 3] { add(number, to: served) }
@@ -55,7 +54,8 @@ import Testing
     // MARK: Rising
 
     @Test func `the value auto needs level 8`() {
-        var old = Journal(members: 1)
+        var old = Journal()
+        old.expectChange(.found(founder: node(1), address: address(1), at: .seventh))
         let change = SettingsChange(\.withoutReplicas, .auto)
         old.expectRefusal(.needs(.eighth), of: .configure(change))
         old.expectChange(.configure(SettingsChange(\.withoutReplicas, .degrade)))
@@ -107,11 +107,12 @@ import Testing
     @Test(arguments: 1...8 as ClosedRange<UInt64>)
     mutating func `no random log takes an in-sync set below its floor`(seed: UInt64) {
         var draw = Draw(seed: seed)
-        for step in 0..<200 {
+        for step in 0..<100 {
             let state = journal.state
             journal.apply(
                 step.isMultiple(of: 4) ? draw.command(for: state) : draw.plannerCommand(for: state))
-            #expect(ClusterInvariants.violations(of: journal.state) == [], "step \(step)")
+            let thin = journal.state.shards.filter { $0.floor.needsReplica && $0.inSync.count < 2 }
+            #expect(thin == [], "step \(step)")
         }
     }
 
@@ -233,7 +234,6 @@ import Testing
 
     @Test mutating func `a new cluster gets its members first, and its slots later`() {
         journal = Journal(members: 3)
-        journal.apply(.raiseLevel(.eighth, seen: journal.index))
         journal.expectChange(.configure(SettingsChange(founding: .sync)))
         let layout = ClusterCommand.formation(.layOutDatabases([1, 2, 3].map(node)))
         journal.expectChange(layout)

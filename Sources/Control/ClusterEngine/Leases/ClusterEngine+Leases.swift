@@ -88,8 +88,12 @@ extension ClusterEngine {
             let leader, let shard = state.shards[key.shard]
         else { return }
         // If clients are waiting for this node's slow disk, let the lease expire, because a replica
-        // that takes over will answer them sooner.
-        if disk.holdsClients, shard.hasOtherInSync { return }
+        // that takes over will answer them sooner. An absent replica may be down for long.
+        if disk.holdsClients, shard.hasOtherInSync,
+            shard.floor != .unmet || shard.absentReplicas.contains(where: { isAlive($0) })
+        {
+            return
+        }
         if dataPath.mustYieldToReplica(in: shard) { return }
         let id = local.nextRequestID()
         holder.requested(key, as: id, at: now, wallClock: clock.wallTime(at: now))

@@ -441,7 +441,8 @@ package struct FindingRules: Sendable {
         guard let shard = state.shards[id], let refusal = state.writeRefusal(of: shard) else {
             return nil
         }
-        let evidence = "shard \(id.short) refuses writes, because \(refusal.reason)"
+        let reads = shard.floor == .unmet ? "; reads of unconfirmed keys fail too" : ""
+        let evidence = "shard \(id.short) refuses writes, because \(refusal.reason)\(reads)"
         let members: [NodeID] = [shard.primary] + shard.replicas
         guard members.contains(where: { view.health(of: $0).isPresent }) else {
             // While all nodes are down, changing a setting would not help. Still create the
