@@ -112,9 +112,11 @@ package struct ReplicaLink: Identifiable, Sendable {
             progress.begin(at: store.offset, isComplete: true)
         case (.synchronise(let histories, let offset, let byteCount), .asking):
             guard acceptsCopy else { throw .roleChanged }
+            // Count first, because the store forgets its position when it prepares the copy.
+            let excess = Self.byteCount(of: store, beyond: histories)
             try store.prepareCopy(
                 from: histories, byteCount: byteCount, acknowledgedEnds: acknowledgedEnds)
-            noteGivenUp(store, histories)
+            givenUp = excess
             progress.begin(at: offset, isComplete: false)
             store.beginCopy(at: offset)
             self.histories = histories
@@ -149,14 +151,15 @@ package struct ReplicaLink: Identifiable, Sendable {
         }
     }
 
-    private mutating func noteGivenUp<Partitions, Log>(
-        _ store: ReplicatedStore<Partitions, Log>, _ histories: HistoryChain
-    ) {
+    /// The size of the store's writes that a primary with these histories lacks.
+    private static func byteCount<Partitions, Log>(
+        of store: ReplicatedStore<Partitions, Log>, beyond histories: HistoryChain
+    ) -> UInt64 {
         guard let position = store.position,
             let common = histories.commonEnd(with: position.history),
             store.log.effectsEnd > common
-        else { return }
-        givenUp = store.log.effectsEnd - common
+        else { return 0 }
+        return store.log.effectsEnd - common
     }
 
     private mutating func noteEnd<Partitions, Log>(

@@ -81,6 +81,7 @@ def test_a_crash_of_a_lone_process_is_no_loss():
         write(cluster)
         node.kill()
         node.start()
+        node.await_start()
         assert_no_loss(cluster)
 
 
@@ -101,7 +102,7 @@ def write_in_isolation(cluster, restarts):
             primary.start()
     cluster.await_health()
     assert primary_of(cluster).ask("EXISTS", "alone") == 0
-    assert primary.metric("ember_replication_discarded_bytes_total") > 0
+    wait_until(lambda: primary.metric("ember_replication_discarded_bytes_total"), "the count")
     return primary, is_acknowledged
 
 
@@ -175,6 +176,7 @@ def test_a_replica_that_is_cut_off_stops_serving_reads(keyspace, code):
 
             replica.kill()
             replica.start()
+            wait_until(lambda: replica.ask("PING"), "the restart")
             for _ in range(20):
                 assert isinstance(read_copy(replica), redis.ResponseError)
                 time.sleep(0.1)
