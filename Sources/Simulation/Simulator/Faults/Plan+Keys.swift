@@ -59,6 +59,10 @@ extension Plan {
         for number in 0..<8 {
             let isSync = number.isMultiple(of: 2)
             schedule.add(Fault(at: at, .setDurability(random.below(count), isSync: isSync)))
+            // The first spare is a replica of the first node, and misses its last `async` writes.
+            if isSync, at > 300_000_000, random.chance(500) {
+                schedule.add(Fault(at: at - 300_000_000, .cut(0, nodeCount), for: 700_000_000))
+            }
             let span = random.pick([10 * disk.latencyMean, 600_000_000])
             let cut = at + Int64(random.below(Int(span / 1_000))) * 1_000
             let share = random.pick([0, 300, 300, 1_000])
