@@ -6,8 +6,10 @@ import WireCodec
 /// A `sync` primary asks to go on without its only replica (see "The last replica" in
 /// ClusterEngine/DESIGN.md), through real engines.
 @Suite struct EvictionTests {
-    /// Node 0 is the primary, node 1 its replica, and node 2 the leader. All five nodes vote.
-    private func replicated(hosts: [String] = ["a", "b", "a", "c", "d"]) throws -> VirtualCluster {
+    /// Node 0 is the primary, node 1 its replica, and all five nodes vote.
+    private func replicated(
+        hosts: [String] = ["a", "b", "a", "c", "d"], leader: Int = 2
+    ) throws -> VirtualCluster {
         let cluster = VirtualCluster(nodes: 5, seed: 1) { $1.hostLabel = hosts[$0] }
         for other in 1...4 { #expect(cluster.meet(0, other) != nil) }
         let id = try #require(cluster.state(0)?.nodes[cluster.id(0)]?.shard)
@@ -22,9 +24,9 @@ import WireCodec
         cluster.expectChange(.setInSync(id, primarySince: shard.primarySince, members.sorted()))
         let position = StreamPosition(history: shard.primarySince, offset: 500)
         cluster.report = { _ in StreamReport(position: position, isComplete: true) }
-        _ = cluster.answer(2, .transferLeadership(to: cluster.id(2)))
+        _ = cluster.answer(2, .transferLeadership(to: cluster.id(leader)))
         cluster.run(for: .seconds(2))
-        try #require(cluster.leaders == [2])
+        try #require(cluster.leaders == [leader])
         try #require(cluster.state(2)?.settings.durability == .sync)
         try #require(cluster.state(2)?.nodes[cluster.id(1)]?.host == hosts[1])
         return cluster
@@ -62,17 +64,25 @@ import WireCodec
         #expect(time >= .seconds(5))
     }
 
-    @Test func `a primary that dies meanwhile is replaced by its replica`() throws {
-        let cluster = try replicated()
+    @Test(arguments: 1...3)
+    func `a primary that dies meanwhile is replaced by its replica`(leader: Int) throws {
+        let cluster = try replicated(leader: leader)
         cluster.cuts = [[0, 1]]
         #expect(try evict(in: cluster, within: .seconds(4)) == nil)
         cluster.kill(0)
         #expect(cluster.run(for: .seconds(4)) { cluster.hasLease(1) })
     }
 
-    @Test(arguments: ["a", "e"])
-    func `a replica that a third host misses leaves at once`(leaderHost: String) throws {
-        let cluster = try replicated(hosts: ["a", "b", leaderHost, "c", "d"])
+    @Test(arguments: 0...1)
+    func `a leader in the shard does not miss itself`(leader: Int) throws {
+        let cluster = try replicated(leader: leader)
+        #expect(try evict(in: cluster, within: .seconds(4)) == nil)
+        #expect(cluster.state(2)?.failovers.isEmpty == true)
+    }
+
+    @Test(arguments: [0, 2, 3])
+    func `a replica that a third host misses leaves at once`(leader: Int) throws {
+        let cluster = try replicated(leader: leader)
         cluster.cuts = [[0, 1], [2, 1], [3, 1], [4, 1]]
         cluster.run(for: .seconds(1))
         #expect(try evict(in: cluster, within: .milliseconds(300)) != nil)

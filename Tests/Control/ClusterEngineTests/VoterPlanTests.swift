@@ -190,11 +190,20 @@ import Testing
     }
 
     @Test func `a voter gives way to a stable node in a zone that has none`() {
+        var six = nodes(6, zones: ["a", "a", "b", "b", "c", "d"])
+        six[5].aliveFor = .seconds(9)
+        let current = configuration([1, 2, 3, 4, 5], [6])
+        #expect(plan(current, six).step == nil)
+        six[5].aliveFor = .seconds(10)
+        #expect(plan(current, six).step == .configure(configuration([1, 2, 3, 5, 6], [4])))
+    }
+
+    @Test func `a zone with most votes gives one up after a second`() {
         var four = nodes(4, zones: ["a", "a", "b", "c"])
-        four[3].aliveFor = .seconds(1)
+        four[3].aliveFor = .milliseconds(900)
         let current = configuration([1, 2, 3], [4])
         #expect(plan(current, four).step == nil)
-        four[3].aliveFor = .seconds(10)
+        four[3].aliveFor = .seconds(1)
         #expect(plan(current, four).step == .configure(configuration([1, 3, 4], [2])))
     }
 

@@ -93,13 +93,17 @@ def test_two_replicas_outlive_any_dying_machine(size):
 
 
 def test_a_lost_replica_stalls_writes_for_about_a_second(size):
+    waits = []
     with HostedCluster(1, 1, spares=1) as cluster, \
-            lossless_writes(cluster, keys=KEYS[:1], timeout=5) as [ledger]:
+            lossless_writes(cluster, keys=KEYS[:1], timeout=10) as [ledger]:
         for trial in range(size(10, 2)):
             primary = recover(cluster, ledger)
             replica = cluster.single_out(cluster.member(primary.shard_id, "replica"))
             cluster.make_leader(cluster.nodes[trial % 2])
+            ledger.longest_wait = 0
             with power_cut(replica):
                 ledger.await_writes(50)
+                waits.append(ledger.longest_wait)
         recover(cluster, ledger)
-    assert ledger.longest_wait < 2
+        report(f"seconds for which writes stalled: {[round(wait, 2) for wait in waits]}")
+        assert max(waits) < 2

@@ -87,7 +87,7 @@ extension ClusterEngine {
         let sequence = review.beginRound(through: observers.map(\.id), at: now)
         for observer in observers {
             let relay = observer.id == local.id ? nil : observer.address
-            for member in members {
+            for member in members where member.id != local.id {
                 outbox.send(.streamPing(sequence), to: member.address, through: relay)
             }
             if let relay {
@@ -124,11 +124,13 @@ extension ClusterEngine {
     ) {
         guard !controllers.evictions.isEmpty else { return }
         let observer = relay == nil ? local.id : state.nodes.first { $0.address == relay }?.id
-        controllers.evictions.updateAll { review in
+        controllers.evictions.updateAll { [own = local.id] review in
             if review.members.contains(node), let observer {
                 review.memberAnswered(node, through: observer, sequence: sequence, at: now)
             } else if relay == nil {
                 review.observerAnswered(node, sequence: sequence, at: now)
+                // If this node is a member, the answer also shows that the observer reaches it.
+                review.memberAnswered(own, through: node, sequence: sequence, at: now)
             }
         }
     }
