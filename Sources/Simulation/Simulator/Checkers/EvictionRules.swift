@@ -11,7 +11,7 @@ struct EvictionRules {
     let outageLimit: Int64
 
     var problems: [LastingFaultChecker.Problem] {
-        census.state.settings.withoutReplicas == .refuse ? [] : census.shards.flatMap(problems)
+        census.shards.flatMap(problems)
     }
 
     private func problems(of shard: Shard) -> [LastingFaultChecker.Problem] {

@@ -9,14 +9,15 @@ extension Plan {
     /// n1 and n3 have hosts of their own.
     static func dyingHost(_ random: inout SplitMix64) -> Plan {
         let begin = time(2_000 + random.below(500))
-        var leader = random.below(5)
+        // A leader that is a member of the shard judges its own case, so it is drawn more often.
+        var leader = random.pick([0, 0, 1, 2, 3, 4, 4])
         var faults: [Fault] = []
         let outageLimit: Int64
         switch random.below(6) {
         case 0, 1, 2:
             // The primary's host loses packets, or its link to the replica, and then its power.
             let length = time(2_500 + random.below(1_500))
-            let isCut = random.chance(300)
+            let isCut = random.chance(500)
             for node in [0, 2] {
                 let fault: Fault.Action =
                     isCut ? .split(1 << UInt64(node), 0b10000) : .lossy(node, 300)

@@ -30,8 +30,11 @@ extension World {
         // So would a key job or a restore, whose writes such a shard refuses.
         let isAlone = reference?.state.shards.contains(where: \.replicas.isEmpty) == true
         let hasJobs = plan.clients.hasKeyJobs || plan.archive?.hasMistake == true || plan.losesShard
+        // The last replica is reviewed only in a shard that may write without it.
+        let hasEvictions = if case .evictions? = plan.lasting { true } else { false }
         let refuses =
             storage.drawRefusal() && !threads.hasMigrations && !(hasJobs && isAlone)
+            && !hasEvictions
             || plan.hasOnlyMaintenances
         var change = SettingsChange(\.durability, .sync)
         // A floor can stand in for `refuse` only where every shard has two replicas.
