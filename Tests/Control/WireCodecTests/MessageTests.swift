@@ -17,7 +17,10 @@ struct MessageTests {
     func `every truncation is refused, and so is a byte too many`(seed: UInt64) {
         // These leave out their last fields if those have their defaults. Question 7 may end with a
         // restore, whose earlier layout is a byte shorter.
-        let open = ["bus reply settled", "cluster node", "bus request preview", "question 7"]
+        let open = [
+            "bus reply settled", "cluster node", "bus request preview", "question 7",
+            "bus request formation", "bus reply formation", "bus reply report",
+        ]
         for specimen in specimens(seed: seed) {
             let isOpen = open.contains(specimen.name)
             for count in specimen.bytes.indices {
