@@ -101,11 +101,11 @@ struct Provocation {
         return (whole, false)
     }
 
-    /// - Returns: The subject of the second node.
+    /// - Returns: The subject of the replica.
     private func disableFsync() -> String {
         configure(SettingsChange(\.durability, .sync))
-        report(of: 1) { $0.syncPersistence = .everysec }
-        return "node:\(nodes[1])"
+        report(of: 3) { $0.syncPersistence = .everysec }
+        return "node:\(nodes[3])"
     }
 
     /// - Returns: The subject of the finding, unless that is the cluster.
