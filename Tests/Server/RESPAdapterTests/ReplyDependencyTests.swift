@@ -52,6 +52,15 @@ import Testing
             return sender
         }
 
+        /// Returns when the first write of the requests is held. Earlier replies may have left.
+        @discardableResult
+        func holdWrite(in requests: String) async throws -> RESPClient {
+            let sender = try await node.client()
+            try await sender.send(requests + "\r\n")
+            try await client.wait { effects.hasWaiting }
+            return sender
+        }
+
         func release(through offset: UInt64? = nil) {
             let offset = offset ?? effects.writtenOffset
             switch laggard {
@@ -241,8 +250,8 @@ import Testing
     func `a message waits for the earlier writes of its connection`(request: String) async throws {
         try await withScene { scene in
             let subscriber = try await scene.subscriber("news")
-            let publisher = try await scene.hold(request)
-            try await scene.hold("PUBLISH news later", on: publisher)
+            let publisher = try await scene.holdWrite(in: request)
+            try await publisher.send("PUBLISH news later\r\n")
             try await scene.client.expectInline("PUBLISH news other", is: ":1\r\n")
             #expect(try await subscriber.reply().hasSuffix("other\r\n"))
             scene.release()
@@ -254,9 +263,7 @@ import Testing
     @Test func `a message waits for a write whose reply was left out`() async throws {
         try await withScene { scene in
             let subscriber = try await scene.subscriber("news")
-            let publisher = try await scene.node.client()
-            try await publisher.send("CLIENT REPLY SKIP\r\nSET {a}new 1\r\n")
-            try await scene.client.wait { scene.effects.hasWaiting }
+            let publisher = try await scene.holdWrite(in: "CLIENT REPLY SKIP\r\nSET {a}new 1")
             try await scene.hold("PUBLISH news paid", on: publisher)
             try await subscriber.expectInline("PING", shows: "pong")
             scene.release()
@@ -268,7 +275,7 @@ import Testing
     func `no message announces a write that is given up`(request: String) async throws {
         try await withScene { scene in
             let subscriber = try await scene.subscriber("news")
-            try await scene.hold(request)
+            try await scene.holdWrite(in: request)
             scene.abandon()
             try await scene.client.wait { !scene.effects.hasWaiting }
             scene.release()
