@@ -50,6 +50,12 @@ import Testing
         #expect(risks.allSatisfy { $0.code == nil })
     }
 
+    @Test func `a second replica raises the floor without a warning`() {
+        let step = Impact.Step.apply(.replicate(node(4), shard(2), expecting: nil))
+        #expect(Impact(of: step, in: draft.view).state.requiresReplica(in: shard(2)))
+        #expect(Impact.risks(of: step, on: [shard(2)], in: draft.view) == [])
+    }
+
     @Test mutating func `an absent replica is no copy, and is the remedy for a lost primary`()
         throws
     {

@@ -303,9 +303,10 @@ private struct ShardChange {
         let hasFewer =
             shard.copies.count < source.copies.count || shard.replicaCount < source.replicaCount
         let inSyncCount = shard.copies.count - 1
-        let neededReplicas = before.state.requiresReplica(in: source.id)
-        if after.state.requiresReplica(in: shard.id), inSyncCount == 1, hasFewer || !neededReplicas
-        {
+        // A second replica raises the floor before it is in sync, which is no lasting risk.
+        let isGrowing = shard.replicaCount > source.replicaCount
+        let isNewNeed = !before.state.requiresReplica(in: source.id) && !isGrowing
+        if after.state.requiresReplica(in: shard.id), inSyncCount == 1, hasFewer || isNewNeed {
             return .needsEveryMember
         }
         if hasFewer, inSyncCount < wanted { return .fewReplicas(inSyncCount) }
