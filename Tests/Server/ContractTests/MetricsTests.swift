@@ -64,7 +64,7 @@ import Testing
     ) async throws {
         let small = try await Self.series(of: role, adding: 10)
         let large = try await Self.series(of: role, adding: 100)
-        let seriesPerShard = 8
+        let seriesPerShard = 9
         #expect(large.count - small.count == 90 * seriesPerShard)
         #expect(large.contains(#"ember_shard_has_primary{shard_id="\#(Exchanges.otherShard)"} 0"#))
     }

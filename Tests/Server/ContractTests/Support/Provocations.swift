@@ -79,13 +79,11 @@ struct Provocation {
         case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
             return (troubleArchive(code) ?? whole, code == .archiveDiverged)
-        case .keysFlushed, .slotsEmptied, .shardRestartedEmpty: return (loseKeys(code), true)
-        case .writeLoss: return (loseWrites(), true)
+        case .keysFlushed, .slotsEmptied, .shardRestartedEmpty, .writeLoss:
+            return (loseKeys(code), true)
         case .dataSetAside: return (setDataAside(), true)
         case .openSlot: return (openSlot(), false)
-        case .failoverDisabled, .failoverPaused:
-            stopFailovers()
-            return (whole, true)
+        case .failoverDisabled, .failoverPaused: return (stopFailovers(), true)
         case .joining: return (seal(), false)
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed,
             .certificateRejected, .clientsRejected:
@@ -144,6 +142,7 @@ struct Provocation {
 
     private func loseKeys(_ code: Finding.Code) -> String {
         if code == .shardRestartedEmpty { return restartEmpty() }
+        if code == .writeLoss { return loseWrites() }
         return code == .keysFlushed ? Exchanges.flushKeys(cluster) : Exchanges.emptySlots(cluster)
     }
 
@@ -262,13 +261,15 @@ struct Provocation {
         cluster.apply(.releaseSlots(shards[2], upTo: state.revision))
     }
 
-    private func stopFailovers() {
+    /// - Returns: The subject of the cluster.
+    private func stopFailovers() -> String {
         configure(SettingsChange(\.failsOver, false))
         let time = StubCluster.created
         let pause = AutomationPause(
             .failover, reason: "work", createdBy: "me", createdAt: time - 60_000,
             expiresAt: time + 60_000)
         cluster.apply(.automate(.pause(pause)))
+        return "cluster:\(state.id)"
     }
 
     /// The replica is down under a maintenance.
