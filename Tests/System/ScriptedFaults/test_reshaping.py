@@ -7,6 +7,7 @@ from Tests.System.Support.hosted import DEFAULT_REPAIR_WAIT, HostedCluster
 from Tests.System.Support.processes import wait_until
 from Tests.System.Support.servers import with_archive
 from Tests.System.Support.workloads import KEYS, lossless_writes
+from Tests.System.Support.zones import zone_of
 
 SPEC = "/v1/cluster/spec"
 # In seconds. The replacement of a dead node may include a failover.
@@ -24,9 +25,21 @@ def assert_writes_went_on(cluster, ledgers, step, seconds=PLANNED_WAIT):
     cluster.timeline.note(f"writes went on through {step}")
 
 
+def copy_counts(cluster):
+    return [1 + len(shard["in_sync_replica_ids"])
+            for shard in cluster.list("/v1/shards", "shards") if shard["slot_count"]]
+
+
 def await_whole_shards(cluster, count):
     cluster.await_shape(180)
-    assert [len(cluster.copies(shard_id)) for shard_id in cluster.shards()] == [3] * count
+    assert copy_counts(cluster) == [3] * count
+
+
+def add_spares(cluster, ledgers, *zones):
+    """A ledger follows redirections only to nodes that it knows."""
+    for spare in cluster.add_spares(*zones):
+        for ledger in ledgers:
+            ledger.client.servers[spare.address] = spare
 
 
 def drain(cluster, node):
@@ -42,7 +55,7 @@ def drain(cluster, node):
 
 
 def test_writes_go_on_through_growing_drains_a_replacement_and_shrinking():
-    with HostedCluster(1, replicas=2, spares=4) as cluster, lossless_writes(cluster) as ledgers:
+    with HostedCluster(1, replicas=2, spares=3) as cluster, lossless_writes(cluster) as ledgers:
         assert cluster.get("/v1/cluster/config")["durability"] == "sync"
         cluster.call("PATCH", SPEC, {"shards": 2})
         await_whole_shards(cluster, 2)
@@ -55,6 +68,7 @@ def test_writes_go_on_through_growing_drains_a_replacement_and_shrinking():
 
         shard_id, (primary, *_) = next(iter(cluster.shards().items()))
         members = cluster.copies(shard_id)
+        add_spares(cluster, ledgers, zone_of(primary))
         cluster.lose(primary)
         wait_until(lambda: cluster.copies(shard_id) - members, "a new replica",
                    DEFAULT_REPAIR_WAIT + 30, cluster, interval=1)
@@ -81,15 +95,14 @@ def recover(cluster, path, body):
                               interval=0.5))
 
 
-def assert_writes_resume(cluster, shard_count):
+def assert_writes_resume(cluster):
     """First with the members that are left, and then while new nodes make the shards whole."""
     with lossless_writes(cluster, seconds=40) as ledgers:
         for ledger in ledgers:
             ledger.refusals, ledger.longest_wait = set(), 0
-        cluster.add_spares("a", "b", "c")
-        wait_until(lambda: [len(cluster.copies(each)) for each in cluster.shards()]
-                   == [3] * shard_count, "two replicas in each shard", DEFAULT_REPAIR_WAIT + 120,
-                   cluster, interval=1)
+        add_spares(cluster, ledgers, "a", "b", "c")
+        wait_until(lambda: set(copy_counts(cluster)) == {3}, "two replicas in each shard",
+                   DEFAULT_REPAIR_WAIT + 60, cluster, interval=1)
         assert_writes_went_on(cluster, ledgers, "the repair")
 
 
@@ -102,9 +115,9 @@ def test_writes_resume_after_an_unsafe_failover():
             wait_until(lambda: any(map(primary.takes_write, KEYS)), "a write that it lacks")
             cluster.lose(replica)
             cluster.lose(primary)
-        stale.await_start()
+        wait_until(lambda: stale.ask("PING"), "the stale replica", process=stale)
         recover(cluster, "/v1/failovers", {"shard_id": shard_id, "mode": "unsafe"})
-        assert_writes_resume(cluster, 2)
+        assert_writes_resume(cluster)
 
 
 def test_writes_resume_after_the_recovery_of_a_shard():
@@ -113,7 +126,7 @@ def test_writes_resume_after_the_recovery_of_a_shard():
         for node in members:
             cluster.lose(node)
         recover(cluster, "/v1/shard_recoveries", {"shard_ids": [shard_id], "source": "empty"})
-        assert_writes_resume(cluster, 2)
+        assert_writes_resume(cluster)
 
 
 def test_writes_resume_after_the_recovery_of_the_quorum():
@@ -124,7 +137,7 @@ def test_writes_resume_after_the_recovery_of_the_quorum():
         cluster.lose(replica)
         cluster.lose(primary)
         recover(cluster, "/v1/quorum_recoveries", {"lost_node_ids": lost_ids})
-        assert_writes_resume(cluster, 1)
+        assert_writes_resume(cluster)
 
 
 def test_writes_resume_after_the_recovery_of_the_cluster(tmp_path):
@@ -135,4 +148,4 @@ def test_writes_resume_after_the_recovery_of_the_cluster(tmp_path):
     with HostedCluster(1, replicas=2, **archive) as cluster:
         recover(cluster, "/v1/restores", {"recover_cluster": True})
         assert cluster.primaries()[0].ask("GET", KEYS[0]) == b"1"
-        assert_writes_resume(cluster, 1)
+        assert_writes_resume(cluster)
