@@ -188,6 +188,8 @@ import WireCodec
 
     @Test func `a leader waits for a stopped primary as long as its replica asks`() throws {
         let cluster = try replicated(longAt: [])
+        // With `sync`, this replica would have every acknowledged write, and nobody would wait.
+        cluster.expectChange(.configure(SettingsChange(\.durability, .async)))
         lead(0, in: cluster)
         let boot = try #require(cluster.nodes[2].engine?.boot)
         let position = cluster.report(2).position
