@@ -6,11 +6,18 @@ import Testing
 @Suite struct CatchUpRuleTests {
     enum Ending: CaseIterable { case moved, returned, sourceLost, targetLost }
 
+    /// Two shards with `async` durability, because only that has the rule.
+    private static func cache() -> VirtualCluster {
+        let cluster = VirtualCluster.bootstrapped(2, seed: 1)
+        cluster.expectChange(.configure(SettingsChange(\.durability, .async)))
+        return cluster
+    }
+
     @Test(arguments: Ending.allCases)
     func `an unlisted replica must have caught up since an open slot has closed`(ending: Ending)
         throws
     {
-        let cluster = VirtualCluster.bootstrapped(2, seed: 1)
+        let cluster = Self.cache()
         var state = try #require(cluster.state(0))
         let slot = try #require(HashSlot(0))
         let source = try #require(state.slots.owner(of: slot).flatMap { state.shards[$0] })
@@ -58,7 +65,7 @@ import Testing
     func `a leader that has seen the closing needs neither wall clocks nor the job`(skew: Int64)
         throws
     {
-        let cluster = VirtualCluster.bootstrapped(2, seed: 1)
+        let cluster = Self.cache()
         let before = try #require(cluster.state(0))
         let slot = try #require(HashSlot(0))
         let source = try #require(before.slots.owner(of: slot).flatMap { before.shards[$0] })
