@@ -17,7 +17,8 @@ import Testing
         for path in try Manual.pages() {
             let page = try Manual.read(path)
             guard let runner = page.runner else { continue }
-            let script = try Repository.text(of: runner)
+            let script = try runner.split(separator: " ")
+                .map { try Repository.text(of: String($0)) }.joined(separator: "\n")
             let namesPage = script.contains(path)
             let omitted = page.headings(notFollowedBy: script)
             let linesWithOutput = page.steps.filter { $0.shown != nil }.map(\.line)

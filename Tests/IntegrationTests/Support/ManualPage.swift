@@ -24,6 +24,7 @@ import TestKit
 ///     <!-- long tier: TEST -->    The block on the next line needs more than CI has, such as a
 ///                                 compiler. This test of the long tier runs it.
 ///     <!-- run by: SCRIPT -->     The page needs more than CI has. This script runs its commands.
+///                                 Several scripts may share them, and are separated by spaces.
 struct ManualPage {
     /// The tool that the reader uses to operate the cluster.
     enum Tool: String, CaseIterable {
@@ -241,7 +242,7 @@ struct ManualPage {
     /// The headings with commands that a script of `Tests/System/Packaging` leaves out. Such a
     /// script runs the commands under a heading with a line `follow [$PAGE] HEADING [MACHINE…]`.
     func headings(notFollowedBy script: String) -> [String] {
-        let call = #/ *follow (?:"?\$\w+"? )?['"]?(.+?)['"]?(?: \d+)*(?: "s/.*)?/#
+        let call = #/ *follow (?:"?\$\w+"? )?['"]?(.+?)['"]?(?: \d+)*(?: "(?:s/|\$).*)?/#
         let followed = script.components(separatedBy: "\n")
             .compactMap { $0.wholeMatch(of: call) }.map { String($0.1) }
         return steps.map(\.heading).filter { !followed.contains($0) }
