@@ -146,7 +146,9 @@ extension RealProcesses {
         @Test func `a damaged primary waits for its replicas, and gets its keys from them`()
             async throws
         {
-            try await withShard(options: ["--restart-wait-ms", "100"]) { nodes in
+            // In `sync`, the replica that stops first leaves the in-sync set, and may not take over.
+            let options = ["--restart-wait-ms", "100", "--durability", "async"]
+            try await withShard(options: options) { nodes in
                 try await fill(nodes[0].client, count: 100, size: 1_000)
                 try await expectKeys(100, at: nodes)
                 for node in nodes.reversed() { _ = try await node.terminate() }
@@ -171,7 +173,9 @@ extension RealProcesses {
         @Test func `a primary with an older copy of its key files waits for its replicas`()
             async throws
         {
-            try await withShard(options: ["--restart-wait-ms", "600000"]) { nodes in
+            // Files that were flushed before each reply are trusted wherever they are.
+            let options = ["--restart-wait-ms", "600000", "--persistence", "everysec"]
+            try await withShard(options: options) { nodes in
                 let client = nodes[0].client
                 let data = nodes[0].data
                 try await fill(client, count: 10, size: 1_000)

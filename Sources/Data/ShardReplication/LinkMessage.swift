@@ -139,7 +139,7 @@ extension [UInt8] {
             add(.acknowledgement) {
                 $0.add(offset)
                 $0.add(isComplete ? 1 : 0 as UInt8)
-                $0.add(hasRoom ? 1 : 0 as UInt8)
+                if hasRoom || persistence != nil { $0.add(hasRoom ? 1 : 0 as UInt8) }
                 if let persistence { $0.add(persistence.rawValue) }
             }
         case .digest(let slot, let digest):
