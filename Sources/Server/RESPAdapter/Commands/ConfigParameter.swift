@@ -132,8 +132,8 @@ struct ConfigParameter: Sendable {
         .maxClients,
         .fixed("maxmemory-clients") { "\($0.settings.totalHeldInputLimit)" },
         .fixed("port") { server in
-            let port = server.port.load(ordering: .relaxed)
-            return port == server.tlsPort.load(ordering: .relaxed) ? "0" : "\(port)"
+            let port = server.ports.main.load(ordering: .relaxed)
+            return port == server.ports.tls.load(ordering: .relaxed) ? "0" : "\(port)"
         },
         .fixed("proto-max-bulk-len") { "\($0.settings.requestLimits.bulkByteLimit)" },
         Self(names: ["requirepass"], kind: .password) { server in
@@ -153,7 +153,7 @@ struct ConfigParameter: Sendable {
         },
         .fixed("tls-auth-clients") { tls(of: $0).clientAuthentication.rawValue },
         .fixed("tls-auth-clients-user") { tls(of: $0).userField.rawValue },
-        .fixed("tls-port") { "\($0.tlsPort.load(ordering: .relaxed))" },
+        .fixed("tls-port") { "\($0.ports.tls.load(ordering: .relaxed))" },
     ]
 
     private static let encodings: [Self] = [

@@ -156,7 +156,10 @@ extension RESPConnection {
         socket.discard()
         defer { context.close(promise: nil) }
         // Clients may ask again at once for a key whose write cannot become durable.
-        guard let count = server.unconfirmedReplies.withLock({ $0.happened(at: NodeClock.now()) })
+        guard
+            let count = server.warnings.withLock({
+                $0.unconfirmedReplies.happened(at: NodeClock.now())
+            })
         else { return }
         server.logger.notice(
             """

@@ -138,7 +138,9 @@ extension RESPConnection {
     private func closeHTTP() {
         inbound.close()
         // A load balancer may send HTTP checks to this port every second, so log lines are limited.
-        let count = server.httpRequests.withLock { $0.happened(at: thread.gate.refreshedAt) }
+        let count = server.warnings.withLock {
+            $0.httpRequests.happened(at: thread.gate.refreshedAt)
+        }
         guard let count else { return }
         server.logger.warning(
             "connection closed: HTTP request on the Redis port, possibly an attack from a web page",

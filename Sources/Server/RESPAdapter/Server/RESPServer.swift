@@ -59,11 +59,11 @@ package final class RESPServer: Sendable {
         sentinelPorts = SentinelPorts(
             plain: bound(isTLS: false, isSentinel: true), tls: bound(isTLS: true, isSentinel: true))
         sentinelTasks = listeners.compactMap { $0.kind.sentinel?.follow(context) }
-        context.tlsPort.store(tlsPort ?? 0, ordering: .relaxed)
+        context.ports.tls.store(tlsPort ?? 0, ordering: .relaxed)
         context.published.clients = context.registry
         context.published.listener = LocalListener(
             boundTo: context.settings.host, port: port, tlsPort: tlsPort)
-        context.port.store(port, ordering: .relaxed)
+        context.ports.main.store(port, ordering: .relaxed)
     }
 
     /// Listens, and serves from now on.

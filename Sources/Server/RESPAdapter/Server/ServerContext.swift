@@ -16,6 +16,19 @@ final class ServerContext: Sendable {
         let measuredAt: Instant
     }
 
+    /// Limits the log lines about events that clients can cause many times a second.
+    struct Warnings {
+        var httpRequests = Recurrence()
+        var unconfirmedReplies = Recurrence(every: .seconds(1))
+    }
+
+    /// The ports of the listeners; 0 until they listen.
+    final class Ports: Sendable {
+        let main = Atomic<UInt16>(0)
+        /// The same as ``main`` if there is no plain one; 0 without TLS.
+        let tls = Atomic<UInt16>(0)
+    }
+
     let settings: RESPServerSettings
     let service: ClusterService
     let published: PublishedState
@@ -48,12 +61,8 @@ final class ServerContext: Sendable {
     let memory: ClientMemory
     private let lastMemory = Mutex<ProcessMemory?>(nil)
     let startedAt = NodeClock.now()
-    let httpRequests = Mutex(Recurrence())
-    let unconfirmedReplies = Mutex(Recurrence(every: .seconds(1)))
-    /// The port of the listener; 0 until it listens.
-    let port = Atomic<UInt16>(0)
-    /// The same as ``port`` if there is no plain one; 0 without TLS.
-    let tlsPort = Atomic<UInt16>(0)
+    let warnings = Mutex(Warnings())
+    let ports = Ports()
 
     init(
         _ settings: RESPServerSettings, service: ClusterService, keyspace: NodeKeyspace,
