@@ -146,7 +146,7 @@ extension RealProcesses {
         @Test func `a damaged primary waits for its replicas, and gets its keys from them`()
             async throws
         {
-            // In `sync`, the replica that stops first leaves the in-sync set, and may not take over.
+            // In `sync`, the replica that stops first leaves the set, and may not take over.
             let options = ["--restart-wait-ms", "100", "--durability", "async"]
             try await withShard(options: options) { nodes in
                 try await fill(nodes[0].client, count: 100, size: 1_000)
