@@ -11,6 +11,7 @@ import pytest
 
 from Tests.System.Compatibility.fixtures import (
     BUILDS,
+    HERE,
     KEYSPACES,
     RELEASES,
     emberctl_commands,
@@ -22,7 +23,7 @@ from Tests.System.Compatibility.fixtures import (
 )
 from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.servers import Node
-from Tests.System.Support.tools import product, run
+from Tests.System.Support.tools import Failure, product, run
 
 pytestmark = pytest.mark.ci
 
@@ -110,10 +111,32 @@ def test_a_node_starts_on_the_data_directory(files, expected):
         assert node.takes_write("new")
 
 
+@pytest.mark.parametrize("choice, without_replicas", [("sync", "auto"), ("async", "refuse")])
+def test_a_cluster_of_the_first_release_stays_async_until_it_chooses(choice, without_replicas,
+                                                                     tmp_path):
+    shutil.unpack_archive(HERE / "0.8.0/slots.tar.xz", tmp_path)
+    expected = json.loads((tmp_path / "expected.json").read_text())
+    with Node(data_dir=tmp_path / "data", durability="sync", **node_settings(tmp_path)) as node:
+        node.wait()
+        with pytest.raises(Failure, match="--durability sync"):
+            node.emberctl("upgrade", "finalize", "--yes")
+        check_fields(node.get("/v1/cluster"), {"feature_level": 7, "durability": "async"})
+        node.emberctl("upgrade", "finalize", "--durability", choice, "--yes")
+        node.kill()
+        node.start()
+        node.wait()
+        assert node.get("/v1/cluster")["feature_level"] > 7
+        check_fields(node.get("/v1/cluster/config"),
+                     {"durability": choice, "sync_without_replicas": without_replicas})
+        check_contents(node, expected["late"])
+        assert node.takes_write("new")
+
+
 def test_the_backup_in_a_directory_is_restored(files, expected, empty_node):
     run(product("emberctl"), "backup", "verify", files / "backup")
     empty_node.emberctl("restore", files / "backup", "--yes")
     check_contents(empty_node, expected["late"])
+    assert empty_node.get("/v1/cluster")["durability"] == "sync"
 
 
 def test_the_backup_in_the_archive_is_restored(expected, empty_node):

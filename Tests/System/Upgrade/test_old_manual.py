@@ -40,6 +40,12 @@ ANNOUNCED_BREAKS = [
     Break("A new cluster starts at feature level 8", "deploy/docs/upgrades.md",
           old="The feature level is 7 (release 0.8.0).",
           new="The feature level is 8 (release 0.9.0)."),
+    Break("New clusters have `sync` durability", "deploy/docs/consistency.md",
+          old="emberctl dev up --nodes 2 --replicas 1",
+          new="emberctl dev up --nodes 2 --replicas 1 --durability async"),
+    Break("Each shard gets two replicas by default", "deploy/docs/lost-shard.md",
+          old='127.0.0.1:}" --yes', new='127.0.0.1:}" --replicas-per-shard 0 --yes',
+          setup="Tests/IntegrationTests/Fixtures/manual.sh"),
 ]
 
 
