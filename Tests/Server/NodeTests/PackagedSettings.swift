@@ -64,9 +64,10 @@ enum PackagedSettings {
     private static func paragraph(_ setting: Setting) -> [String] {
         let limits = setting.limits.map { " Values: \($0)." } ?? ""
         let remark = setting.defaultText.map { " Default: \($0)." } ?? " It is required."
-        let lines =
-            [".TP", ".BI --\(setting.name) \" \(setting.unit)\""]
-            + wrap(sentence(setting.help) + limits + remark, to: 80)
+        // groff takes a line that begins with an apostrophe for a request, and drops it.
+        let text = wrap(sentence(setting.help) + limits + remark, to: 80)
+            .map { $0.hasPrefix("'") ? "\\&\($0)" : $0 }
+        let lines = [".TP", ".BI --\(setting.name) \" \(setting.unit)\""] + text
         return lines.map { $0.replacing("-", with: "\\-") }
     }
 
