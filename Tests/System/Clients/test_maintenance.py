@@ -29,11 +29,10 @@ HANDOVER_BAR, SMALL_HANDOVER_BAR = 0.5, 10
 
 
 class RestartingCluster(ZonedCluster):
-    """It has a spec, and any of its nodes may be down. With `sync`, writes need a replica."""
+    """It has a spec, and any of its nodes may be down."""
 
     def launch(self):
         super().launch()
-        self.configure(sync_without_replicas="refuse")
         self.specify(replicas_per_shard=self.replicas_per_shard, repair_wait_ms=60_000)
         self.await_shape()
         # The first voters are chosen in a hurry, so one zone may have the majority for a while.
