@@ -232,6 +232,20 @@ import Testing
         #expect(journal.state.jobs.count == 2)
     }
 
+    @Test mutating func `shards that serve with one copy may exchange slots, and get no others`() {
+        journal.expectChange(.unassignSlots(slots(0, 9), from: nil))
+        journal.expectChange(.releaseSlots(served, upTo: journal.index))
+        for number in [4, 5] {
+            let assignment = SlotAssignment(shard: shard(of: number), slots: SlotSet(slot(number)))
+            journal.expectChange(.assignSlots([assignment]))
+        }
+        specify(replicas: 2)
+        let state = journal.state
+        #expect(state.refusal(ofMovingFrom: shard(of: 4), to: shard(of: 5)) == nil)
+        #expect(state.refusal(ofMovingFrom: shard(of: 4), to: shard(of: 6)) != nil)
+        #expect(state.refusal(ofMovingFrom: served, to: shard(of: 5)) != nil)
+    }
+
     @Test mutating func `a new cluster gets its members first, and its slots later`() {
         journal = Journal(members: 3)
         journal.expectChange(.configure(SettingsChange(founding: .sync)))

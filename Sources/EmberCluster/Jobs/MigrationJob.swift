@@ -177,7 +177,7 @@ extension MigrationPlan: JobRequest {
         }
         let targets = moves.compactMap { state.shards[$0.target] }
         return state.conflict(withMaintenanceOf: targets.flatMap { [$0.primary] + $0.replicas })
-            ?? targets.lazy.compactMap { state.refusal(ofSlotsFor: $0.id) }.first
+            ?? moves.lazy.compactMap { state.refusal(ofMovingFrom: $0.source, to: $0.target) }.first
     }
 
     package func isExcluded(by other: Job) -> Bool {

@@ -15,7 +15,7 @@
 public enum CopyFloor: UInt8, Hashable, Sendable, CaseIterable {
     /// The primary takes writes alone if no replica is in sync.
     case one = 0
-    /// As ``one``, until a replica is in sync. Meanwhile the shard gets no slots.
+    /// As ``one``, until a replica is in sync. Meanwhile an empty shard gets no slots.
     case rising = 1
     /// Every write is on the primary and on at least one replica.
     case two = 2
@@ -90,6 +90,15 @@ extension ClusterState {
                 is in sync; add a replica, or wait until one is in sync
                 """)
         return .blocked([blocker])
+    }
+
+    /// As ``refusal(ofSlotsFor:)``, for slots that move with their keys.
+    ///
+    /// Two shards that both serve slots with a single copy may exchange them, because no write
+    /// loses a copy. Merging such shards may be the only way to free the nodes for their replicas.
+    package func refusal(ofMovingFrom source: ShardID, to target: ShardID) -> ClusterError? {
+        let areAlone = shards[source]?.floor == .rising && shards[target]?.floor == .rising
+        return areAlone && !slots.slots(of: target).isEmpty ? nil : refusal(ofSlotsFor: target)
     }
 
     // MARK: Changes

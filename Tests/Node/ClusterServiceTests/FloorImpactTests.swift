@@ -56,6 +56,15 @@ import Testing
         #expect(Impact.risks(of: step, on: [shard(2)], in: draft.view) == [])
     }
 
+    @Test mutating func `the remedy for an unmet floor leaves the settings alone`() throws {
+        try keepInSync(1, 3)
+        try keepInSync(1)
+        let rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
+        let finding = try #require(rules.findings(.writesRefused).first)
+        #expect(finding.remedy.contains("emberctl node remove \(node(3).short)"))
+        #expect(!"\(finding)".contains("degrade"))
+    }
+
     @Test mutating func `an absent replica is no copy, and is the remedy for a lost primary`()
         throws
     {

@@ -256,7 +256,7 @@ extension Planner {
             && source.primary.aliveFor != nil && target.primary.aliveFor != nil
             && view.state.ownImpairment(of: target.primary.id) == nil
             && target.copies.count >= min(copyCount, sourceCount)
-            && view.state.refusal(ofSlotsFor: target.id) == nil
+            && view.state.refusal(ofMovingFrom: source.id, to: target.id) == nil
             && target.members.allSatisfy { !$0.isTouched && ($0.inSync == nil || hasReading($0)) }
     }
 

@@ -143,6 +143,24 @@ extension FindingRules {
         return (remedy, attach(spare, to: shard))
     }
 
+    /// The refusal of writes in a shard whose last replicas are absent. It does not advise a change
+    /// of the settings, because that would take the floor from all shards for good.
+    func floorUnmet(in shard: Shard, _ evidence: String) -> Finding {
+        let absent = shard.absentReplicas
+        let offer = replicaOffer(to: shard, among: spareOffers)
+        let removals = absent.map { "'emberctl node remove \($0.short)'" }.joined(
+            separator: " and ")
+        return Finding(
+            .writesRefused, of: "shard:\(shard.id)",
+            "\(evidence); reads of unconfirmed keys fail too",
+            remedy: """
+                bring \(absent.map { name($0) }.joined(separator: " or ")) back in sync, or \
+                \(offer.remedy); as a last resort, run \(removals), so that this shard accepts \
+                writes on one node until it has a replica
+                """,
+            offer.commands)
+    }
+
     func copiesOnOneHost(_ id: ShardID) -> Finding? {
         guard let shard = state.shards[id], let host = state.nodes[shard.primary]?.host,
             let replica = shard.replicas.first

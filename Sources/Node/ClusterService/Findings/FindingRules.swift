@@ -441,8 +441,7 @@ package struct FindingRules: Sendable {
         guard let shard = state.shards[id], let refusal = state.writeRefusal(of: shard) else {
             return nil
         }
-        let reads = shard.floor == .unmet ? "; reads of unconfirmed keys fail too" : ""
-        let evidence = "shard \(id.short) refuses writes, because \(refusal.reason)\(reads)"
+        let evidence = "shard \(id.short) refuses writes, because \(refusal.reason)"
         let members: [NodeID] = [shard.primary] + shard.replicas
         guard members.contains(where: { view.health(of: $0).isPresent }) else {
             // While all nodes are down, changing a setting would not help. Still create the
@@ -457,6 +456,7 @@ package struct FindingRules: Sendable {
         }
         switch refusal {
         case .noReplica:
+            if shard.floor == .unmet { return floorUnmet(in: shard, evidence) }
             if shard.replicas.isEmpty {
                 let offer = replicaOffer(to: shard, among: spareOffers)
                 return Finding(

@@ -76,8 +76,14 @@ final class FloorChecker: Checker {
             return entry.after.slots.slots(of: shard) != entry.before.slots.slots(of: shard)
         case .createJob(let job), .openSlot(let job):
             guard case .migration(let plan) = job.kind else { return false }
-            return entry.before.jobs[job.id] == nil && entry.after.jobs[job.id] != nil
-                && plan.moves.contains { $0.target == shard }
+            // "Shards that already serve slots with a single copy may exchange slots"
+            // (`autopilot.md`).
+            let before = entry.before
+            let isServing = !before.slots.slots(of: shard).isEmpty
+            return before.jobs[job.id] == nil && entry.after.jobs[job.id] != nil
+                && plan.moves.contains {
+                    $0.target == shard && (!isServing || before.requiresReplica(in: $0.source))
+                }
         default: return false
         }
     }
