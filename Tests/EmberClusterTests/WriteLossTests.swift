@@ -11,7 +11,7 @@ import Testing
     /// Node 2 replicates node 1, under `async`.
     init() throws {
         id = try #require(journal.state.nodes[node(1)]?.shard)
-        configure(.async)
+        journal.expectChange(.configure(SettingsChange(founding: .async)))
         journal.expectChange(.replicate(node(2), id, expecting: nil))
     }
 
@@ -57,6 +57,20 @@ import Testing
         journal.expectChange(confirmation(of: second))
         #expect(journal.state.hasConfirmedSync(in: id) && journal.state.revision == revision)
         journal.expect(.unchanged, of: confirmation(of: second))
+    }
+
+    @Test func `entries of the first builds of level 8 leave no records`() throws {
+        var old = Journal(members: 2)
+        let id = try #require(old.state.nodes[node(1)]?.shard)
+        old.expectChange(.replicate(node(2), id, expecting: nil))
+        old.expectChange(.configure(SettingsChange(\.durability, .sync)))
+        #expect(old.state.automation.losses == LossRecords())
+        #expect(!old.state.hasConfirmedSync(in: id))
+
+        old.expectChange(.configure(SettingsChange(\.withoutReplicas, .auto)))
+        #expect(old.state.pendingSwitch(of: id) != nil)
+        old.expectChange(.configure(SettingsChange(\.withoutReplicas, .degrade)))
+        #expect(old.state.keepsLossRecords)
     }
 
     @Test mutating func `a recovered quorum trusts no in-sync set`() throws {

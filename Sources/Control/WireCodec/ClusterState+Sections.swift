@@ -38,7 +38,7 @@
 //                 all are empty. Build 5dd1be41 ends it after the cut links.
 //   32 planner    planner memory; missing when it is empty
 //   33 key origins missing before the first key
-//   36 losses     missing without unclean restarts and pending switches to `sync`
+//   36 losses     missing until `sync_without_replicas` has been `auto`
 //   40 closures   list; missing when no slot is closed
 //   47 timeline    missing before the first recovery of a quorum
 //   48 copies     list, for imports and exports; missing when there are none

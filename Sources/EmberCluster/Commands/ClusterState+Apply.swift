@@ -15,11 +15,12 @@ extension ClusterState {
         let owners = archive.isOn ? (generations, openSlots) : nil
         let wasSuspended = archive.isOn && !archivesStreams
         let recordedSwitches = recordsSwitches
+        let withoutReplicas = settings.withoutReplicas
         let basis = floorBasis
         defer {
             if let owners, archive.isOn { noteTenures(after: owners, index) }
             if wasSuspended, archivesStreams { noteResumption(index) }
-            if recordsSwitches != recordedSwitches { resetSwitches(at: index) }
+            updateLossRecords(after: withoutReplicas, recordedSwitches: recordedSwitches, index)
             updateFloors(after: basis)
             dropOutdatedObservations()
         }

@@ -53,7 +53,13 @@ public struct SyncSwitch: Identifiable, Hashable, Sendable {
 }
 
 /// The facts about lost writes that the records of failovers do not have.
+///
+/// The first builds of feature level 8 cannot read them, and may run beside this one. So the log
+/// keeps them only from its first entry that sets ``ClusterSettings/WithoutReplicas/auto``, which
+/// those builds never wrote. In a new cluster that is the founding entry.
 package struct LossRecords: Hashable, Sendable {
+    /// The index of the entry from which on the records are kept; 0 while they are not.
+    package var keptSince: Revision = 0
     /// The latest unclean restart of each shard.
     package var uncleanRestarts = OrderedTable<UncleanRestart>()
     /// The switches that are not confirmed yet.
@@ -63,10 +69,27 @@ package struct LossRecords: Hashable, Sendable {
 }
 
 extension ClusterState {
+    /// Whether the log takes the entries of ``LossRecords``.
+    package var keepsLossRecords: Bool { automation.losses.keptSince > 0 }
+
+    /// Begins the records, and begins or cancels the switches. Called after each log entry.
+    ///
+    /// - Parameters:
+    ///   - former: The rule for writes without replicas before the entry.
+    ///   - recordedSwitches: ``recordsSwitches`` before the entry.
+    mutating func updateLossRecords(
+        after former: ClusterSettings.WithoutReplicas, recordedSwitches: Bool, _ index: Revision
+    ) {
+        if !keepsLossRecords, former != .auto, settings.withoutReplicas == .auto {
+            automation.losses.keptSince = index
+        }
+        if recordsSwitches != recordedSwitches { resetSwitches(at: index) }
+    }
+
     // MARK: Switches to `sync`
 
     /// Whether durability is `sync`, and the log records which shards have finished their switch.
-    var recordsSwitches: Bool { settings.durability == .sync && featureLevel >= .eighth }
+    var recordsSwitches: Bool { settings.durability == .sync && keepsLossRecords }
 
     /// The shard's switch to `sync` while it is not confirmed; otherwise nil.
     package func pendingSwitch(of shard: ShardID) -> SyncSwitch? {
@@ -103,8 +126,8 @@ extension ClusterState {
 
     /// For former primaries of the shard, the position beyond which they acknowledged no write.
     ///
-    /// A failover that lost no acknowledged write proves that for the primary that it replaced. The
-    /// list is empty while switches are not recorded, because that proof may then be wrong.
+    /// A failover that lost no acknowledged write proves that for the primary that it replaced. That
+    /// proof may be wrong while switches are not recorded, so those failovers do not count.
     package func acknowledgedEnds(in shard: ShardID) -> [StreamPosition] {
         guard recordsSwitches else { return [] }
         // Older records may have been dropped, and with them the failover that replaced a primary.
@@ -112,7 +135,9 @@ extension ClusterState {
         var ends: [StreamPosition] = []
         for record in failovers where record.shard == shard {
             // A fork in an earlier history says nothing about the end of that history.
-            if record.writeLoss == .none, let fork = record.fork, fork.history >= earliest {
+            if record.writeLoss == .none, record.id > automation.losses.keptSince,
+                let fork = record.fork, fork.history >= earliest
+            {
                 ends.append(fork)
             }
             earliest = record.id
@@ -127,9 +152,9 @@ extension ClusterState {
 
     mutating func note(_ restart: UncleanRestart, _ index: Revision) -> ApplyOutcome {
         guard shards[restart.id] != nil else { return .refused(.unknownShard(restart.id)) }
-        guard uncleanRestarts[restart.id]?.primarySince ?? 0 < restart.primarySince else {
-            return .unchanged
-        }
+        guard keepsLossRecords,
+            uncleanRestarts[restart.id]?.primarySince ?? 0 < restart.primarySince
+        else { return .unchanged }
         var restarts = uncleanRestarts
         restarts.removeAll { shards[$0.id] == nil }
         restarts[restart.id] = restart

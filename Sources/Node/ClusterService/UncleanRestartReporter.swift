@@ -14,8 +14,8 @@ package struct UncleanRestartReporter: Sendable {
 
     /// Returns when the first role of this process needs no report, or the log has the report.
     ///
-    /// - Parameter onRestart: Is called once if writes may be lost, also while the feature level is
-    ///   too low for the log to record that.
+    /// - Parameter onRestart: Is called once if writes may be lost, also in a cluster whose log
+    ///   does not keep such records.
     package func run(onRestart: (UncleanRestart) -> Void) async {
         var isAnnounced = false
         while !Task.isCancelled {
@@ -32,8 +32,8 @@ package struct UncleanRestartReporter: Sendable {
                 of: status.shard, primarySince: since, at: service.wallMilliseconds())
             if !isAnnounced { onRestart(restart) }
             isAnnounced = true
+            guard state.keepsLossRecords else { return }
             let command = ClusterCommand.automate(.reportUncleanRestart(restart))
-            guard command.level <= state.featureLevel else { return }
             if (try? await service.commit(command)) != nil { return }
         }
     }

@@ -56,8 +56,11 @@ extension Draw {
     private mutating func syncSwitch() -> SyncSwitch { SyncSwitch(of: shardID(), at: counter()) }
 
     mutating func addSpec(to state: inout ClusterState) {
-        if bool() { state.automation.losses.uncleanRestarts = OrderedTable([uncleanRestart()]) }
-        if bool() { state.automation.losses.switches = OrderedTable([syncSwitch()]) }
+        if bool() {
+            state.automation.losses.keptSince = max(1, counter())
+            state.automation.losses.uncleanRestarts = OrderedTable([uncleanRestart()])
+            if bool() { state.automation.losses.switches = OrderedTable([syncSwitch()]) }
+        }
         if bool() {
             let restart = EmptyRestart(id: counter(), shard: shardID(), slots: .all, at: time())
             state.automation.keyOrigins.emptyRestarts = OrderedTable([restart])

@@ -4,7 +4,7 @@ package import EmberCluster
 //
 // UncleanRestart  shard, varint primary since, signed varint time
 // SyncSwitch      shard, varint revision
-// LossRecords     records of UncleanRestart, records of SyncSwitch; not both are empty
+// LossRecords     varint kept since, which is not 0; records of UncleanRestart and of SyncSwitch
 
 extension UncleanRestart: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -33,16 +33,19 @@ extension SyncSwitch: WireCodable {
 
 extension LossRecords: WireCodable {
     package func encode(into writer: inout WireWriter) {
+        writer.varint(keptSince)
         writer.records(uncleanRestarts)
         writer.records(switches)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
+        let since = try reader.counter("kept since")
+        try reader.refuseDefaults("kept since", since == 0)
         let limit = ClusterState.nodeLimit
         let restarts: [UncleanRestart] = try reader.table("unclean restarts", limit: limit)
         let pending: [SyncSwitch] = try reader.table("switches", limit: limit)
-        try reader.refuseDefaults("loss records", restarts.isEmpty && pending.isEmpty)
         self.init()
+        keptSince = since
         uncleanRestarts = OrderedTable(restarts)
         switches = OrderedTable(pending)
     }
