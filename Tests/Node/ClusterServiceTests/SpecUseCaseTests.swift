@@ -101,6 +101,24 @@ import Testing
         #expect(service.view.state.automation.spec == spec(replicas: 2))
     }
 
+    @Test(arguments: [(2, 1, "on only one node"), (1, 2, "whenever a node is down")])
+    func `a dry run names the one risk of another floor`(from: Int, to: Int, risk: String)
+        async throws
+    {
+        var draft = ViewDraft(replicas: [from])
+        draft.apply(.raiseLevel(.eighth, seen: draft.applied))
+        draft.apply(.configure(SettingsChange(founding: .sync)))
+        let pending = try #require(draft.state.pendingSwitch(of: shard(1)))
+        let since = try #require(draft.state.shards[shard(1)]).primarySince
+        draft.apply(.automate(.confirmSwitch(pending, primarySince: since)))
+        let service = service(spec(shards: 1, replicas: from), in: draft)
+        let plan = try await dryRun(service) { try $0.setSpec(spec(shards: 1, replicas: to)) }
+        let risks = plan.warnings.compactMap { warning -> String? in
+            if case .risk(let message) = warning { message } else { nil }
+        }
+        #expect(risks.map { $0.contains(risk) } == [true], "\(risks)")
+    }
+
     @Test func `a dry run shows the planner's steps, and warns of its blockers`() async throws {
         let service = service(nil)
         let plan = try await dryRun(service) { try $0.setSpec(spec(replicas: 2)) }

@@ -49,13 +49,24 @@ extension ClusterService {
         specifying requested: ClusterSpec, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         let spec = withAcceptedRisk(requested, in: view.state)
-        var change = try ChangePlan(entry: .automate(.specify(spec)), in: view)
+        let entry = ClusterCommand.automate(.specify(spec))
+        var change = try ChangePlan(entry: entry, in: view)
         if spec.replicasPerShard == 0, spec.shapeMode != .off, view.state.settings.requiresReplicas
         {
             change.warnings.append(.keepsOneReplica)
         }
         let isResizing = spec.shardCount != view.state.automation.spec?.shardCount
-        change.add(await plan(for: spec, in: view), in: view, isResizing: isResizing)
+        // If the entry changes floors, the planner's steps must be judged with the new ones.
+        let after = view.applying(entry).flatMap { $0.state.shards == view.state.shards ? nil : $0 }
+        let plan = await plan(for: spec, in: after ?? view)
+        if after != nil {
+            // A higher floor is no lasting risk for a shard that is about to get its replica.
+            let spared = spec.replicasPerShard >= 2 ? plan.growingShards : []
+            let shards = Set(view.state.shards.map(\.id)).subtracting(spared)
+            let risks = Impact.risks(of: .apply(entry), on: shards, in: view)
+            change.warnings += risks.map { .risk($0.message) }
+        }
+        change.add(plan, in: after ?? view, isResizing: isResizing)
         return change
     }
 
@@ -158,12 +169,20 @@ extension ChangePlan {
 }
 
 extension ClusterPlan {
-    /// The steps that remove a member from a shard that has keys, without adding a replacement.
-    fileprivate var reductions: [MemberChange] {
-        let changes = steps.compactMap { step -> MemberChange? in
+    private var memberChanges: [MemberChange] {
+        steps.compactMap { step -> MemberChange? in
             if case .membership(let change) = step.job { change } else { nil }
         }
-        let growing = Set(changes.filter { $0.action == .add }.map(\.shard))
-        return changes.filter { !$0.remaining.isEmpty && !growing.contains($0.shard) }
+    }
+
+    /// The shards that get a member.
+    fileprivate var growingShards: Set<ShardID> {
+        Set(memberChanges.filter { $0.action == .add }.map(\.shard))
+    }
+
+    /// The steps that remove a member from a shard that has keys, without adding a replacement.
+    fileprivate var reductions: [MemberChange] {
+        let growing = growingShards
+        return memberChanges.filter { !$0.remaining.isEmpty && !growing.contains($0.shard) }
     }
 }
