@@ -1,6 +1,7 @@
 """How long clients cannot write when a primary goes, on three shards of two nodes. A client writes
 one key of each shard every 5 ms. An outage lasts from the last write that the old primary
 acknowledged to the first one that another node acknowledges. A round is one failure.
+Clusters have the default durability, sync, unless a part says otherwise.
 
   killed       kill -9 of a primary
   busy         killed, stopped and leader, beside two busy loops
@@ -9,9 +10,9 @@ acknowledged to the first one that another node acknowledges. A round is one fai
   cut          the primary's host loses its network link; it needs root
   lease        the same at a lease of 450 ms, of the Raft leader and of another primary
   baseline     killed, and cut with and without the leader, beside the build that
-               BASELINE=/path/to/ember-node names; each may take a tenth longer
+               BASELINE=/path/to/ember-node names, both in sync; each may take a tenth longer
   leader       the Raft leader and another primary are killed together
-  sync         killed, stopped and leader, with durability sync
+  async        killed, stopped and leader, with durability async
   stalls       sync: a replica is killed or stopped
   handovers    CLUSTER FAILOVER, while clients count; no increment may be lost
   redis        redis-server loses a primary, at three node timeouts
@@ -50,7 +51,7 @@ def absent(node, how):
     return node.killed() if how == "killed" else node.suspended()
 
 
-def lose_repeatedly(how, options, durability="async", **settings):
+def lose_repeatedly(how, options, durability=None, **settings):
     outages = []
     with (Cluster(replicas=1, durability=durability, **settings) as cluster,
           writers(cluster.nodes) as threads):
@@ -76,11 +77,12 @@ def measure_beside_baseline(options, table):
         "primary cut off": lambda build: cut_repeatedly(options, key_of_follower, **build)[0],
         "leader cut off": lambda build: cut_repeatedly(options, key_of_leader, **build)[0]}
     for what, outages in failures.items():
-        ours, theirs = ([statistics.median(outages(build))] for build in ({}, baseline()))
+        ours, theirs = ([statistics.median(outages(build | {"durability": "sync"}))]
+                        for build in ({}, baseline()))
         table.compare(f"{what}: p50 beside the baseline, ms", ours, theirs, False, 0.91)
 
 
-def measure_leader(options, table, what="leader and primary killed", durability="async"):
+def measure_leader(options, table, what="leader and primary killed", durability=None):
     outages = []
     with Cluster(replicas=1, durability=durability) as cluster, writers(cluster.nodes) as threads:
         for _ in range(options.rounds):
@@ -106,7 +108,7 @@ def measure_each_failure(what, durability, options, table):
 
 def measure_busy(options, table):
     with entered(Process("busy loop", "sh", "-c", "while :; do :; done") for _ in range(2)):
-        measure_each_failure("busy machine", "async", options, table)
+        measure_each_failure("busy machine", None, options, table)
 
 
 def measure_stalls(options, table):
@@ -266,7 +268,7 @@ BENCHMARK = Benchmark(
      "stopped": functools.partial(measure_losses, "stopped"),
      "cut": measure_cuts, "lease": measure_short_lease, "baseline": measure_beside_baseline,
      "leader": measure_leader,
-     "sync": functools.partial(measure_each_failure, "sync", "sync"),
+     "async": functools.partial(measure_each_failure, "async", "async"),
      "stalls": measure_stalls, "handovers": measure_handovers, "redis": measure_redis,
      "redis-cut": measure_cuts_of_peer, "sentinel": measure_sentinel, "rates": measure_rates},
     optional=["cut", "lease", "baseline", "redis-cut"], rounds=20)

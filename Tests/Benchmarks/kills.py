@@ -145,7 +145,7 @@ def show(table, what, kills, kill_once, bar):
 
 def measure_kills(options, table, is_stopped=False, has_hosts=False):
     where = ("namespaces" if has_hosts else "loopback") + ", data thread stopped" * is_stopped
-    with Cluster(replicas=1, has_hosts=has_hosts) as cluster:
+    with Cluster(replicas=1, durability="async", has_hosts=has_hosts) as cluster:
         for what, load in LOADS.items():
             show(table, f"{what}, {where}", options.kills,
                  lambda turn: kill_node(cluster, turn, load, is_stopped), 0)

@@ -289,8 +289,7 @@ BENCHMARK = Benchmark(
      "disks": part(on_hosts, [*LOSSES, "failovers"], {"all disks stall": (stall_disks,)}),
      "killed": of_one_primary("killed in spells", LOSSES, lose_primary,
                               lambda node: node.killed(), 10),
-     # With `async`, the failover may lose what was on its way to the replica.
-     "cut": of_one_primary("cut off in spells", [], lose_primary,
+     "cut": of_one_primary("cut off in spells", LOSSES, lose_primary,
                            lambda node: node.host.cut_off(), 20),
      "starved": of_one_primary("starved", LOSSES, starve_primary)},
     switches={"no_control": "run no Valkey or Redis", "keep_logs": "keep the logs of our nodes"},
