@@ -9,6 +9,7 @@ import redis
 from Tests.System.Support.hosted import DEFAULT_REPAIR_WAIT, HostedCluster, write_megabytes
 from Tests.System.Support.machines import UNFLUSHED_SECONDS, power_cut
 from Tests.System.Support.processes import entered, wait_until
+from Tests.System.Support.tools import report
 from Tests.System.Support.workloads import KEYS, Ledger, lossless_writes
 
 
@@ -158,3 +159,41 @@ def test_no_replica_leaves_the_set_when_all_disks_are_slow():
                 time.sleep(0.2)
             assert all(map(cluster.impairment, cluster.nodes))
         assert cluster.shards()[primary.shard_id][0] is primary
+
+
+def write_rate(ledger, seconds):
+    before = ledger.writes
+    time.sleep(seconds)
+    return (ledger.writes - before) / seconds
+
+
+@pytest.mark.parametrize(("replicas", "is_leader"), [(1, False), (2, False), (2, True)])
+def test_a_shard_regains_its_write_rate_soon_after_a_replica_gets_a_slow_fsync(replicas, is_leader):
+    with HostedCluster(1, replicas) as cluster:
+        [(primary, *_, slow)] = cluster.shards().values()
+        cluster.make_leader(slow if is_leader else primary)
+        # The pause sets the rate, so that other load on this machine changes it little.
+        with lossless_writes(cluster, keys=KEYS[:1], timeout=5, pause=0.02) as [ledger]:
+            former = write_rate(ledger, 5)
+            with cluster.single_out(slow).host.slow_fsync(400):
+                began = time.time()
+                wait_until(lambda: write_rate(ledger, 1) >= 0.8 * former, "the former rate", 15)
+                recovery = time.time() - began
+                lasting = write_rate(ledger, 15)
+        report(f"{former:.0f} writes/s are back after {recovery:.1f} s, and stay at {lasting:.0f}")
+        assert recovery <= 15
+        assert lasting >= 0.8 * former
+
+
+@pytest.mark.parametrize("replicas", [1, 2])
+def test_nobody_leaves_the_set_or_fails_over_when_every_fsync_is_slow(replicas):
+    with HostedCluster(1, replicas) as cluster:
+        [(primary, *_)] = cluster.shards().values()
+        everybody, before = cluster.copies(primary.shard_id), cluster.failovers()
+        with (lossless_writes(cluster, timeout=5) as ledgers,
+              entered(node.host.slow_fsync(400) for node in cluster.nodes)):
+            for _ in range(200):
+                assert cluster.copies(primary.shard_id) == everybody
+                time.sleep(0.2)
+        assert cluster.failovers() == before
+        assert [ledger.refusals for ledger in ledgers] == [set()] * len(ledgers)
