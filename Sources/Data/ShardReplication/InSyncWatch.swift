@@ -219,6 +219,10 @@ package struct InSyncWatch: Sendable {
         }.map(\.member)
         let absenceLimit =
             isMoving ? min(settings.absenceLimit, Self.moveLimit) : settings.absenceLimit
+        // Members that are all late at once are probably executing one long command. Without them
+        // that command would get no reply and all other writes an error, so they get more time.
+        let areAllLate = needsReplica && committed.count > 1 && present.isEmpty
+        let lagLimit = max(settings.lagLimit, areAllLate ? settings.burstLagLimit : .zero)
         var staying = committed.filter { member in
             // The replica has restarted, and its new process replaces the old one in the set.
             if joining.contains(where: { $0.node == member.node }) { return false }
@@ -233,7 +237,7 @@ package struct InSyncWatch: Sendable {
             }
             guard let replica = replicas.first(where: { $0.member == member }) else { return false }
             let allowance = Self.transferTime(replica) + stallAllowance
-            let keepsUp = isClose(replica, settings.lagLimit, allowance: allowance)
+            let keepsUp = isClose(replica, lagLimit, allowance: allowance)
             return (keepsUp || isAdvancing(replica, at: now))
                 && (!isMoving || replica.silence <= Self.moveLimit + allowance)
         }

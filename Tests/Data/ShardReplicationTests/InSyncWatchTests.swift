@@ -119,6 +119,24 @@ import Testing
         #expect(watch.takeRequest() == [])
     }
 
+    @Test func `members that are all late get ten seconds while writes need one`() {
+        func request(lags: [Int], needsReplica: Bool = true) -> [InSyncMember]? {
+            var watch = InSyncWatch(.sync)
+            watch.needsReplica = needsReplica
+            watch.apply([Self.first, Self.second])
+            let replicas = zip([Self.first, Self.second], lags).map {
+                progress($0, 50, lag: $1, silence: $1)
+            }
+            watch.update(replicas, end: 60, at: time(20_000))
+            return watch.takeRequest()
+        }
+        #expect(request(lags: [1_050, 950]) == nil)
+        #expect(request(lags: [9_000, 9_000]) == nil)
+        #expect(request(lags: [10_100, 10_100]) == [])
+        #expect(request(lags: [1_050, 0]) == [Self.second])
+        #expect(request(lags: [1_050, 1_050], needsReplica: false) == [])
+    }
+
     @Test func `a member has a second for its first link to a new primary`() {
         var watch = InSyncWatch(.sync)
         watch.apply([Self.first])
