@@ -16,7 +16,7 @@ In "sync" a connection sends the node one SET, and waits for the reply. It sends
 servers is the valkey-benchmark beside valkey-server. Without Valkey 9 it is a loop in Python, which
 can hide a difference, because redis-benchmark cannot send two commands in turn.
 
-The node writes its key log with `--persistence everysec`, so that like a peer it waits for no fsync.
+The node writes its key log with `--persistence everysec`, so like a peer it waits for no fsync.
 Its durability is async, except in the part "sync". The peers run in cluster mode, without snapshots
 and without a delay before a copy. As by default they write no log, unless
 EMBER_PERSISTENCE=everysec asks both sides for one; EMBER_PERSISTENCE=none asks neither.
