@@ -58,13 +58,14 @@ extension Plan {
         let victim = isCut || random.chance(700) ? 0 : 1 + spareCount + random.below(2)
         let sickness: Fault.Action =
             isCut ? .split(1, 3 << UInt64(1 + spareCount)) : .lossy(victim, 300)
-        let length = 2_000 + random.below(2_500)
+        // Replicas that are both late stay active for ten seconds, and the cut must outlast that.
+        let length = (isCut ? 11_000 : 2_000) + random.below(2_500)
         plan.schedule = Schedule([
             Fault(at: 0, .transfer(random.below(3 + spareCount))),
             Fault(at: time(2_000), sickness, for: time(length + 100)),
             Fault(at: time(2_000 + length), .destroy(victim)),
         ])
-        plan.faultDuration = time(14_000)
+        plan.faultDuration = time(isCut ? 23_000 : 14_000)
         return plan
     }
 
