@@ -59,6 +59,7 @@ import Testing
 
     @Test mutating func `an unclean restart is a finding without a failover`() {
         let restart = UncleanRestart(of: shard(2), primarySince: 40, at: 5)
+        draft.apply(.configure(SettingsChange(founding: .async)))
         draft.apply(.automate(.reportUncleanRestart(restart)))
         #expect(findings().map(\.id) == ["write_loss:restart:40"])
     }

@@ -36,14 +36,13 @@ extension World {
             storage.drawRefusal() && !threads.hasMigrations && !(hasJobs && isAlone)
             && !hasEvictions
             || plan.hasOnlyMaintenances
-        var change = SettingsChange(\.durability, .sync)
         // A floor can stand in for `refuse` only where every shard has two replicas.
         var random = streams.stream("floor")
         let hasTwoReplicas = plan.autopilot?.spec.replicasPerShard ?? 0 >= 2
         let usesFloors =
             reference?.state.featureLevel != .seventh
             && (plan.lasting == .lostMachine || (!refuses || hasTwoReplicas) && random.chance(600))
-        change.set(\.withoutReplicas, to: usesFloors ? .auto : refuses ? .refuse : .degrade)
+        let change = SettingsChange(.sync, with: usesFloors ? .auto : refuses ? .refuse : .degrade)
         propose(.configure(change), at: nodes[0])
         let isDone = run(for: 10_000_000_000) { [self] in
             (reference?.state.settings).map { change.changed($0) == $0 } == true && isConverged
@@ -56,9 +55,7 @@ extension World {
     /// A shard without replicas goes on writing under either durability.
     func setDurability(_ isSync: Bool, through node: SimNode) {
         guard node.isUp else { return }
-        var change = SettingsChange(\.durability, isSync ? .sync : .async)
-        change.set(\.withoutReplicas, to: .degrade)
-        propose(.configure(change), at: node)
+        propose(.configure(SettingsChange(isSync ? .sync : .async, with: .degrade)), at: node)
     }
 
     // MARK: Disks
@@ -118,5 +115,17 @@ extension World {
             KeyDiskActivity(
                 flushingSince: keyDisk.flushBegin.map(instant),
                 writtenByteCount: keyDisk.writtenByteCount))
+    }
+}
+
+extension SettingsChange {
+    /// An operator's request for the durability, and the rule for writes without replicas.
+    fileprivate init(
+        _ durability: ClusterSettings.Durability, with rule: ClusterSettings.WithoutReplicas
+    ) {
+        self.init(\.durability, durability)
+        for setting in ClusterSetting.all where setting.name == "sync_without_replicas" {
+            self[setting] = Int64(rule.rawValue)
+        }
     }
 }
