@@ -103,7 +103,10 @@ final class OpenSlotClient: @unchecked Sendable {
             return send(call, to: target)
         }
         if call.script != nil, words.contains("stopped") { return takeTurnLater() }
-        guard isRedirect || ["-TRYAGAIN", "-CLUSTERDOWN", "-LOADING"].contains(words[0]) else {
+        // A shard with a floor of two "answers writes with `-NOREPLICAS`" (`autopilot.md`).
+        let lacksReplica = words.contains { $0.hasSuffix("NOREPLICAS") }
+        let mayRetry = ["-TRYAGAIN", "-CLUSTERDOWN", "-LOADING"].contains(words[0])
+        guard isRedirect || mayRetry || lacksReplica && world.storage.hasPromises else {
             return world.fail(
                 .unexpectedReply, "a command for an open slot was answered with \(words)")
         }
