@@ -59,7 +59,8 @@ import Testing
 
     @Test mutating func `an unclean restart is a finding without a failover`() {
         let restart = UncleanRestart(of: shard(2), primarySince: 40, at: 5)
-        draft.apply(.configure(SettingsChange(founding: .async)))
+        #expect(draft.apply(.raiseLevel(.eighth, seen: draft.applied)) == .changed)
+        #expect(draft.apply(.configure(SettingsChange(founding: .async))) == .changed)
         draft.apply(.automate(.reportUncleanRestart(restart)))
         #expect(findings().map(\.id) == ["write_loss:restart:40"])
     }
