@@ -45,8 +45,6 @@ def cut_repeatedly(options, choose_key, **settings):
     """The outages, and how often two nodes took writes at one time."""
     results = []
     with Cluster(replicas=1, has_hosts=True, **settings) as cluster:
-        # The replies that a cut-off primary holds would make it count as slow for a minute or two.
-        cluster.configure(slow_latency_ms=0)
         for turn in turns("cut", options.rounds):
             results.append(cut(cluster, choose_key(cluster, turn)))
             cluster.await_health()

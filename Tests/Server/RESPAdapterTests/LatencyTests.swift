@@ -91,11 +91,16 @@ import Testing
     // MARK: Staying slow
 
     /// The seconds of five minutes in which the node is slow.
-    private func slowSeconds(_ slowCount: (_ second: Int) -> Double) -> [Int] {
+    private func slowSeconds(
+        asReplica: Range<Int> = 0..<0, _ slowCount: (_ second: Int) -> Double
+    ) -> [Int] {
         var judge = SlownessJudge()
         return (0..<300).filter { second in
             let end = Instant.zero.advanced(by: .seconds(second))
-            judge.add(.init(end: end, sampleCount: 50, slowCount: slowCount(second)))
+            judge.add(
+                .init(
+                    end: end, sampleCount: 50, slowCount: slowCount(second),
+                    isPrimary: !asReplica.contains(second)))
             return judge.isSlow
         }
     }
@@ -122,6 +127,18 @@ import Testing
     @Test func `a few slow requests after an incident neither prolong nor renew it`() {
         let seconds = slowSeconds { $0 < 20 ? 50 : [40, 70, 72].contains($0) ? 4 : 0 }
         #expect(seconds == Array(15..<49))
+    }
+
+    @Test func `the stalls of a primary do not count after its failover`() {
+        let cuts: (Int) -> Double = { [10, 11, 40, 41, 70, 71].contains($0) ? 50 : 0 }
+        #expect(slowSeconds(cuts).count > 30)
+        #expect(slowSeconds(asReplica: 73..<300, cuts) == [70, 71, 72])
+        #expect(slowSeconds(asReplica: 43..<60, cuts) == [])
+    }
+
+    @Test func `a former primary whose readers wait too becomes slow again`() {
+        let seconds = slowSeconds(asReplica: 50..<300) { _ in 50 }
+        #expect(seconds == Array(15..<50) + Array(65..<300))
     }
 
     // MARK: Real threads

@@ -87,9 +87,11 @@ struct LatencyWatch {
         let slowCount =
             Double(samples.pipelined.count(above: threshold))
             + min(stuckCount, length / LatencySamples.interval)
+        let view = server.published.view
         return judge.add(
             SlownessJudge.Interval(
-                end: reading.at, sampleCount: samples.count(during: length), slowCount: slowCount))
+                end: reading.at, sampleCount: samples.count(during: length), slowCount: slowCount,
+                isPrimary: view.state.role(of: view.selfID) != .replica))
     }
 
     private func publish(_ window: LatencyWindow) {

@@ -4,7 +4,7 @@ import EmberCluster
 /// RESPAdapter/DESIGN.md).
 ///
 ///     normal → slow    a slow period ends now
-///     slow → normal    none has ended for the recovery time
+///     slow → normal    none has ended for the recovery time, or the node is no longer a primary
 ///
 /// A fixed window would not do. A short one misses a job that stalls the node once a minute, and a
 /// long one keeps showing a single stall. So the judge goes back from the present, stall by stall,
@@ -17,6 +17,7 @@ struct SlownessJudge: Sendable {
         let sampleCount: Double
         /// Those above the threshold.
         let slowCount: Double
+        var isPrimary = true
     }
 
     /// Lower: a burst makes the cluster `degraded`. Higher: the operator is told later.
@@ -38,6 +39,9 @@ struct SlownessJudge: Sendable {
     /// - Returns: Whether the interval has begun or prolonged the slowness.
     @discardableResult
     mutating func add(_ interval: Interval) -> Bool {
+        // The clients that have waited for a primary go on to its successor. If this node's own
+        // readers wait too, it becomes slow again.
+        if intervals.last?.isPrimary == true, !interval.isPrimary { self = SlownessJudge() }
         intervals.removeAll { $0.end.duration(to: interval.end) > Self.memory }
         intervals.append(interval)
         guard interval.slowCount > 0, let pause = longestPauseOfSlowPeriod(until: interval.end)
