@@ -80,3 +80,23 @@ def test_a_primary_with_a_full_disk_hands_over_through_a_relay():
             with primary.host.full_disk():
                 ledger.outage(primary, 60)
                 assert ledger.owner is replica
+
+
+def test_a_primary_that_is_cut_off_from_both_replicas_is_replaced():
+    with HostedCluster(shards=2, replicas=2) as cluster, lossless_writes(cluster) as (ledger, *_):
+        primary = ledger.owner
+        members = [node for node in cluster.nodes if node.shard_id == primary.shard_id]
+        replicas = [node for node in members if node is not primary]
+        wait_until(lambda: len(cluster.voters()) == 5, "five voters", 60)
+        cluster.make_leader(next(node for node in cluster.voters() if node not in members))
+        cluster.single_out(primary)
+        with entered(primary.host.cut_from(node.host) for node in replicas):
+            milliseconds = ledger.outage(primary, 40)
+            report(f"a replica took writes after {milliseconds:.0f} ms")
+            assert milliseconds < 20_000
+            successor = ledger.owner
+            assert successor in replicas
+            # Longer than the leader's pause between two attempts.
+            time.sleep(15)
+            assert ledger.owner is successor
+            assert names_links(cluster, members)

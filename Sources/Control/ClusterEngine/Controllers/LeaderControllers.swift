@@ -17,6 +17,8 @@ struct LeaderControllers: Sendable {
     var failovers: FailoverController
     /// The requests of primaries to go on without their last replicas.
     var evictions = OrderedTable<EvictionReview>()
+    /// When the leader may try again to replace a primary that is cut off from its replicas.
+    var cutOffRetries: [ShardID: Instant] = [:]
     var barrier = FailoverBarrier()
     /// The index of the last entry that changes the in-sync set of each shard, until it is applied.
     var pendingInSyncSets: [ShardID: Revision] = [:]

@@ -19,6 +19,7 @@ extension ClusterEngine {
         controllers.pendingInSyncSets = controllers.pendingInSyncSets.filter {
             $0.value > applied.rawValue
         }
+        controllers.cutOffRetries = controllers.cutOffRetries.filter { $0.value > now }
         controllers.barrier.advance(committed: raft.commitIndex, at: now)
         for job in state.jobs where !job.status.isEnded { endIfDone(job, at: now) }
         for shard in state.shards { decideFailover(of: shard, at: now) }
@@ -37,7 +38,8 @@ extension ClusterEngine {
         if !view.hasEnded, leaseEnd < now {
             view.isExcused = !confirmExpiry(of: shard, leaseEnd, at: now)
         }
-        view.isPrimaryMissed = takeMissedPrimary(of: shard, at: now)
+        view.isPrimaryMissed =
+            takeMissedPrimary(of: shard, at: now) || takeCutOffPrimary(of: shard, at: now)
         view.stallAllowance = state.settings.stallAllowance
         view.isSyncOrdered = state.settings.durability == .sync
         view.requiresReplicas = state.requiresReplica(shard)

@@ -9,7 +9,7 @@ import EmberCluster
 /// any answers to it have been delivered before. A silence is counted only between two such
 /// answers. So the leader's own packet loss delays a verdict, but is never taken for a silence.
 struct EvictionReview: Identifiable, Sendable {
-    /// What an observer has heard of one member.
+    /// The answers that an observer has had from one member.
     private struct Contact {
         var hasAnswered = false
         /// The observer had forwarded a ping by this instant, and has had no answer since.

@@ -57,7 +57,7 @@ extension FailoverController {
         var alive: [NodeID] = []
         /// Whether the primary gets more time, although its lease has expired.
         var isExcused = false
-        /// Whether the primary's replicas and third hosts miss it, although it may hold a lease.
+        /// Whether other nodes miss the primary, so that it is replaced even if it holds a lease.
         var isPrimaryMissed = false
         /// The time that is added to handover timeouts to allow for stalls of the machines.
         var stallAllowance = Duration.zero

@@ -8,6 +8,7 @@ import RaftConsensus
 ///
 /// - A shard serves if its members are within reach, and reach each other.
 /// - A dead primary is replaced if its replicas are in sync and within reach.
+/// - So is a primary whose floor is unmet, if only its links to the replicas are cut.
 /// - The log lists the links between nodes within reach that need a relay, and no others.
 struct CutLinkRules {
     typealias Problem = LastingFaultChecker.Problem
@@ -75,12 +76,24 @@ struct CutLinkRules {
         {
             add(.deadPrimaryKept, "keeps its dead primary")
         }
+        if shard.floor == .unmet, hasCutOffPrimary(shard) {
+            add(.cutOffPrimaryKept, "keeps its cut-off primary", limit: Self.listingLimit + 5)
+        }
         for node in census.nodesNotNamingPrimary(of: shard) {
             add(
                 .sentinelNamesWrongPrimary,
                 "has a primary that \(census.world.describe(node)) does not name", limit: 5)
         }
         return found
+    }
+
+    /// "If the replicas reach each other, one of them takes over" (`failover.md`).
+    private func hasCutOffPrimary(_ shard: Shard) -> Bool {
+        shard.replicas.count > 1 && isWithinReach(shard.primary)
+            && shard.replicas.allSatisfy { replica in
+                census.isCut(replica, shard.primary) && hasRoute(replica, shard.primary)
+                    && isWithinReach(replica) && shard.replicas.allSatisfy { isLinked(replica, $0) }
+            }
     }
 
     private var wrongListings: [Problem] {

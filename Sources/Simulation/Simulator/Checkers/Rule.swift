@@ -327,6 +327,8 @@ package enum Rule: String, Sendable {
     case reachableShardRefuses
     /// A dead primary stays although its replicas are in sync and within reach.
     case deadPrimaryKept
+    /// A primary that reaches no replica refuses writes, and stays although they reach each other.
+    case cutOffPrimaryKept
     /// The log does not list exactly the links that need a relay.
     case cutLinksMisreported
     /// A request is relayed around a link that has never been cut.

@@ -39,7 +39,10 @@ extension Plan {
         }
         plan.faultDuration =
             Int64(start + spread + random.pick([8_000, 8_000, 22_000])) * millisecond
-        guard random.chance(500) else { return plan }
+        guard random.chance(500) else {
+            plan.mayCutOffPrimary(of: shard, at: Int64(start) * millisecond, &random)
+            return plan
+        }
 
         let at = Int64(start + random.below(7_000)) * millisecond
         let anyNode = random.below(plan.nodeCount + plan.spareCount)
@@ -54,10 +57,24 @@ extension Plan {
         return plan
     }
 
+    /// Sometimes also cuts a primary off from both its replicas, for long enough to replace it.
+    private mutating func mayCutOffPrimary(of shard: Int, at: Int64, _ random: inout SplitMix64) {
+        let replicas = firstReplicas(of: shard)
+        guard replicas.count == 2, nodeCount + spareCount > 3, random.chance(700) else { return }
+        for replica in replicas {
+            schedule.add(Fault(at: at, .split(1 << UInt64(shard), 1 << UInt64(replica))))
+        }
+        faultDuration = at + 35_000 * Self.millisecond
+    }
+
+    private func firstReplicas(of shard: Int) -> [Int] {
+        let count = nodeCount + spareCount
+        return Array(stride(from: count - replicaCount + shard, to: count, by: nodeCount))
+    }
+
     private func drawLinks(of leader: Int, and shard: Int, _ random: inout SplitMix64) -> [Link] {
         let all = Array(0..<nodeCount + spareCount)
-        let firstReplica = all.count - replicaCount
-        let members = [shard] + stride(from: firstReplica + shard, to: all.count, by: nodeCount)
+        let members = [shard] + firstReplicas(of: shard)
         switch random.below(5) {
         case 0: return [(leader, random.pick(members))]
         case 1: return members.map { (leader, $0) }
