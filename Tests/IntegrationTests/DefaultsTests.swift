@@ -84,6 +84,22 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a node with the default says that it has joined a cache`() async throws {
+            try await withFolder { folder in
+                let base = try Ports.base(for: 2)
+                let nodes = (base..<base + 2).map { TestNode(port: $0, in: folder) }
+                defer { nodes.forEach { $0.destroy() } }
+                try await nodes[0].start(with: ["--durability", "async"])
+                try await nodes[1].start()
+                let body = #"{"address":"\#(nodes[1].client.address)"}"#
+                let reply = try await nodes[0].client.send("POST", "/v1/nodes?wait=30s", body)
+                try await eventually(
+                    "the node warns after \(reply.text)",
+                    holds: { nodes[1].logText.contains("joined a cluster with async durability") })
+                try await expect("async", at: nodes)
+            }
+        }
+
         @Test func `founders wait until they agree, and then make a shard of three`() async throws {
             try await withFolder { folder in
                 let base = try Ports.base(for: 4)

@@ -14,10 +14,15 @@ package struct UncleanRestartReporter: Sendable {
 
     /// Returns when the first role of this process needs no report, or the log has the report.
     ///
-    /// - Parameter onRestart: Is called once if writes may be lost, also in a cluster whose log
-    ///   does not keep such records.
-    package func run(onRestart: (UncleanRestart) -> Void) async {
+    /// - Parameters:
+    ///   - onRestart: Is called once if writes may be lost, also in a cluster whose log does not
+    ///     keep such records.
+    ///   - onFailure: Is called when the log first fails to take the report, which is then retried.
+    package func run(
+        onRestart: (UncleanRestart) -> Void, onFailure: (ClusterError) -> Void
+    ) async {
         var isAnnounced = false
+        var hasFailed = false
         while !Task.isCancelled {
             await service.control.sleep(for: Self.interval)
             guard let status = service.replicas.status else { continue }
@@ -33,8 +38,13 @@ package struct UncleanRestartReporter: Sendable {
             if !isAnnounced { onRestart(restart) }
             isAnnounced = true
             guard state.keepsLossRecords else { return }
-            let command = ClusterCommand.automate(.reportUncleanRestart(restart))
-            if (try? await service.commit(command)) != nil { return }
+            do {
+                try await service.commit(.automate(.reportUncleanRestart(restart)))
+                return
+            } catch {
+                if !hasFailed, !Task.isCancelled { onFailure(error) }
+                hasFailed = true
+            }
         }
     }
 }

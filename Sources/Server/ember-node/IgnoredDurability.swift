@@ -22,3 +22,26 @@ func warnOfIgnoredDurability(
         cluster setting, or start an unused node on an empty data directory
         """)
 }
+
+/// Warns if this node is alone, has `sync` in its options, and later joins an `async` cluster. That
+/// is right for a cache that grows, so the join is not refused. But `CLUSTER MEET` also makes a new
+/// cluster `async` if the node that the others join has that option by mistake.
+func warnOfJoinedAsyncCluster(
+    in settings: EngineSettings, of service: ClusterService, _ log: Logger
+) async {
+    let first = service.view.state
+    guard settings.durability == .sync, first.nodes.count <= 1 else { return }
+    var view = service.view
+    // A node that has just joined has the cluster's settings only when its log names it.
+    while view.state.nodes.count <= 1 || view.state.nodes[view.selfID] == nil {
+        guard (try? await Task.sleep(for: .seconds(2))) != nil else { return }
+        view = service.view
+    }
+    guard view.state.id != first.id, view.state.settings.durability == .async else { return }
+    log.warning(
+        """
+        this node has joined a cluster with async durability, so a failure can lose acknowledged \
+        writes; the cluster's setting overrides this node's --durability; unless the cluster is a \
+        cache, run 'emberctl config set durability=sync sync_without_replicas=auto'
+        """)
+}

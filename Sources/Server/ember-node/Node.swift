@@ -127,9 +127,22 @@ struct Node {
             Task { [log, engine = settings.engine] in
                 await warnOfIgnoredDurability(in: engine, of: service, log)
             },
+            Task { [log, engine = settings.engine] in
+                await warnOfJoinedAsyncCluster(in: engine, of: service, log)
+            },
             Task { [log] in await KeyOriginReporter(service).run { Self.warn(of: $0, log) } },
-            Task { [log] in await UncleanRestartReporter(service).run { Self.warn(of: $0, log) } },
+            Task { [log] in await Self.reportUncleanRestart(to: service, log) },
         ]
+    }
+
+    private static func reportUncleanRestart(to service: ClusterService, _ log: Logger) async {
+        await UncleanRestartReporter(service).run(
+            onRestart: { warn(of: $0, log) },
+            onFailure: { error in
+                log.warning(
+                    "cannot record the possible loss of writes in the cluster; retrying",
+                    metadata: ["error": "\(error)"])
+            })
     }
 
     private static func warn(of restart: UncleanRestart, _ log: Logger) {
