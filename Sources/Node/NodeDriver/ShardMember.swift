@@ -109,13 +109,14 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
         if assignment.shard != last?.shard { leaveFormerShard(for: asked) }
         if isReassigned { replicator.follow(assignment, at: now) }
+        limitFollowers(to: asked.followers, at: now)
+        if !isPromoted { releaseReplies(as: assignment, again: isReassigned || isNewDurability) }
+        // Both read the end of the stream only now, when replies wait under the new rule.
         if !asked.isSynchronousPrimary {
             synchronousFrom = nil
         } else if isReassigned || synchronousFrom == nil {
             synchronousFrom = replicator.store.offset
         }
-        limitFollowers(to: asked.followers, at: now)
-        if !isPromoted { releaseReplies(as: assignment, again: isReassigned || isNewDurability) }
         confirmation.follow(asked, end: replicator.store.offset)
         return isReassigned
     }
