@@ -31,7 +31,7 @@ enum FlushPhase: Hashable {
     case stopping(UInt64?)
 }
 
-/// What the journal says about this process, so that the next one can find out whether records are
+/// The journal's record of this process. The next process uses it to find out whether records are
 /// missing.
 struct JournalSignature {
     /// Nil if that is not needed.

@@ -103,7 +103,7 @@ extension ClusterState {
 
     // MARK: Changes
 
-    /// What decides whether shards should have two replicas.
+    /// The source of the decision that a shard should have two replicas.
     enum FloorBasis: Equatable {
         case unused
         case spec(hasTwoReplicas: Bool)

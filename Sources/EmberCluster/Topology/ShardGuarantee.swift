@@ -16,7 +16,7 @@ package enum PersistenceMode: UInt8, CaseIterable, Sendable, CustomStringConvert
     }
 }
 
-/// What an acknowledged write of a shard survives now (see "The cluster decides about fsync" in
+/// The present safety of a shard's acknowledged writes (see "The cluster decides about fsync" in
 /// KeyStorage/DESIGN.md). It can be less than the cluster's durability asks for.
 package enum ShardGuarantee: String, CaseIterable, Sendable {
     /// Every acknowledged write is flushed to the disk of every in-sync member.

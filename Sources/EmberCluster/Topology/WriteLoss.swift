@@ -1,11 +1,11 @@
-// What the log knows about lost writes (see "A loss of writes is never a plain zero" in
+// The log's records of lost writes (see "A loss of writes is never a plain zero" in
 // EmberCluster/DESIGN.md).
 
 /// Whether a shard has lost acknowledged writes.
 package enum WriteLoss: String, Hashable, Sendable, CaseIterable {
     /// The shard certainly has all of them.
     case none
-    /// Nobody can tell.
+    /// The cluster cannot tell whether writes are missing.
     case possible
     /// Some writes are known to be missing.
     case certain

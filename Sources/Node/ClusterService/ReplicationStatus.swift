@@ -75,7 +75,7 @@ package struct ReplicationStatus: Hashable, Sendable {
     }
 
     package var shard: ShardID
-    /// What an acknowledged write of the shard survives; nil on a replica.
+    /// The present safety of the shard's acknowledged writes; nil on a replica.
     package var guarantee: ShardGuarantee?
     /// How this node keeps the writes that it acknowledges.
     package var persistence = PersistenceMode.off

@@ -1,4 +1,4 @@
-// What a shard really promises, as its primary knows it (see "The cluster decides about fsync" in
+// A primary works out the guarantee that its shard has (see "The cluster decides about fsync" in
 // KeyStorage/DESIGN.md).
 
 package import ClusterService

@@ -47,7 +47,7 @@ final class HeldMessages: Sendable {
     private let logger: Logger
     private let state = Mutex(State())
     private let sender = Mutex<Sender?>(nil)
-    /// What the first message waits for; `UInt64.max` while none is held.
+    /// The offset that the first message waits for; `UInt64.max` while none is held.
     private let firstOffset = Atomic<UInt64>(.max)
     private let isWakeDue = Atomic<Bool>(false)
     private let isCheckDue = Atomic<Bool>(false)

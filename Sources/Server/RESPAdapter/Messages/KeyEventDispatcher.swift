@@ -30,7 +30,7 @@ final class KeyEventDispatcher: KeyEventSink {
         var isWakeDue = false
     }
 
-    /// What notifications wait for.
+    /// The offset that notifications wait for, and the routing under which they began to wait.
     private struct Wait {
         let offset: UInt64
         let routing: RoutingSnapshot
