@@ -40,6 +40,8 @@ import Testing
         let three = Array(repeating: file("settings.lag + settings.lag"), count: 3)
         #expect(CountRules.filesOfSetting("lag", in: three + [file("// lag")]).isEmpty)
         #expect(CountRules.filesOfSetting("lag", in: three + [file("lag")]).count == 4)
+        let simulated = SourceFile(path: "Sources/Simulation/Simulator/Sample.swift", text: "lag")
+        #expect(CountRules.filesOfSetting("lag", in: three + [simulated]).isEmpty)
     }
 
     @Test func `a branch on an operation is found, and another use of its name is not`() {

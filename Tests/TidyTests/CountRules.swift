@@ -32,9 +32,10 @@ enum CountRules {
     }
 
     /// Shared code reads the table of settings, and names none. A setting is named in its row and
-    /// where it acts.
+    /// where it acts. The simulator does not count, because it sets values as an operator does.
     static func filesOfSetting(_ name: String, in files: [SourceFile]) -> [Finding] {
-        let found = files.filter(\.isProduct).compactMap { file in
+        let product = files.filter { $0.isProduct && !$0.path.hasPrefix("Sources/Simulation/") }
+        let found = product.compactMap { file in
             file.code(has: name).first.map {
                 file.finding(at: $0, name, "use `ClusterSetting.all`")
             }

@@ -124,8 +124,6 @@ extension SettingsChange {
         _ durability: ClusterSettings.Durability, with rule: ClusterSettings.WithoutReplicas
     ) {
         self.init(\.durability, durability)
-        for setting in ClusterSetting.all where setting.name == "sync_without_replicas" {
-            self[setting] = Int64(rule.rawValue)
-        }
+        set(\.withoutReplicas, to: rule)
     }
 }
