@@ -1,7 +1,7 @@
 import EmberCluster
 import Testing
 
-/// What the log knows about lost writes.
+/// The log records whether a failover or a restart may have lost writes.
 @Suite struct WriteLossTests {
     private var journal = Journal(members: 3)
     private let id: ShardID

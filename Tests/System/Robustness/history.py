@@ -55,7 +55,7 @@ class Operation:
     deadline: int | None = None
     # The values whose expiring keys an audit asks for.
     asked: tuple = ()
-    # What it has read of other keys: both values of the pair, or each value with its deadline.
+    # A read of other keys finds both values of the pair, or each value with its deadline.
     found: tuple | None = None
 
     @property
