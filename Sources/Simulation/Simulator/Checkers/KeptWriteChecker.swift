@@ -61,6 +61,8 @@ final class KeptWriteChecker: Checker {
         func forget(_ node: NodeID) { inSync = inSync.mapValues { $0.filter { $0 != node } } }
         switch command {
         case .setInSync(let shard, _, let members):
+            // The floor keeps the last replica listed. "That replica has every acknowledged write,
+            // so it is promoted if the primary fails" (`autopilot.md`).
             inSync[shard] = members.map(\.node) + (state.shards[shard]?.absentReplicas ?? [])
         case .failOver(let failover):
             var members = inSync[failover.shard]

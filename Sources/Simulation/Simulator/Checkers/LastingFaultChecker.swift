@@ -113,6 +113,8 @@ final class LastingFaultChecker: Checker {
         let backoff = backoff(of: shard, in: census)
         let mayAct = !census.isMassFailure
         let good = census.copies(of: shard).filter(census.isHealthy)
+        // "With a floor of two, a shard whose last replica is down or lags answers writes with
+        // `-NOREPLICAS`" (`autopilot.md`).
         let couldServe = good.contains { primary in
             !census.state.requiresReplica(shard)
                 || census.members(of: shard).contains { census.canFollow($0, primary) }
@@ -150,7 +152,8 @@ final class LastingFaultChecker: Checker {
         return found
     }
 
-    /// An impaired replica "leaves the in-sync set as soon as it delays a write" (`durability.md`).
+    /// An impaired replica "leaves the in-sync set as soon as it delays a write". "It stays in the
+    /// set, or returns to it, if the shard would refuse writes without it" (`durability.md`).
     private func needlesslyAwaited(in shard: Shard, _ census: FaultCensus) -> [NodeID] {
         let settings = census.state.settings
         let copies = census.copies(of: shard)
