@@ -7,6 +7,8 @@ package struct DiskConditions: Sendable {
     package var latencyMean: Int64 = 300_000
     /// A restarted process needs up to this much longer to load its keys.
     package var loadTimeMax: Int64 = 0
+    /// A restarted process of the first node needs at least this much longer.
+    package var firstNodeLoadTime: Int64 = 0
     /// Whether operators change the durability during the run. All nodes follow it.
     package var switchesDurability = false
 }

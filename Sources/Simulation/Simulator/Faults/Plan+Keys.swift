@@ -47,6 +47,22 @@ extension Plan {
         faultDuration = 16_000_000_000
     }
 
+    /// All members of the first shard restart. The primary still loads its keys when the replicas
+    /// have theirs and the wait for absent members has run out.
+    mutating func addSlowLoad(_ random: inout SplitMix64) {
+        settings.restartWait = .seconds(3)
+        disk.loadTimeMax = 1_000_000_000
+        disk.firstNodeLoadTime = Int64(6_000 + random.below(2_000)) * 1_000_000
+        promisingShare = 200
+        let at = Int64(1_500 + random.below(1_000)) * 1_000_000
+        let down = Int64(200 + random.below(1_000)) * 1_000_000
+        // The first two spares are its replicas.
+        for node in [nodeCount, nodeCount + 1, 0] {
+            schedule.add(Fault(at: at, random.chance(500) ? .kill(node) : .crash(node), for: down))
+        }
+        faultDuration = 14_000_000_000
+    }
+
     /// The durability changes back and forth. Machines lose power while their slow disks switch, or
     /// soon after. With a short backlog, they come back for a copy and meet the next change in it.
     mutating func addDurabilitySwitches(_ random: inout SplitMix64) {

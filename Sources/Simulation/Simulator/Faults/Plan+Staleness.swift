@@ -24,6 +24,27 @@ extension Plan {
         return plan
     }
 
+    /// The first node is cut off from its replicas under `async`, and reports further writes to the
+    /// leader. Then it loses power, so its last report lacks the writes of its last moments.
+    static func unreportedWrites(_ random: inout SplitMix64) -> Plan {
+        var plan = replicated(&random)
+        plan.promisingShare = 0
+        plan.clients.thinkTime = 15_000_000
+        // Writers would wait for the replicas if the unsent effects filled the backlog.
+        plan.backlogByteLimit = 1 << 20
+        plan.workload.largeUnitByteLimit = 2_000
+        // Only the leader has the reports, so it must outlive the primary.
+        plan.schedule.add(Fault(at: 0, .transfer(1)))
+        let cut: Int64 = 1_500_000_000
+        let length = Int64(600 + random.below(400)) * 1_000_000
+        // The first two spares are its replicas.
+        let replicas: UInt64 = 0b11 << UInt64(plan.nodeCount)
+        plan.schedule.add(Fault(at: cut, .split(1, replicas), for: length + 200_000_000))
+        plan.schedule.add(Fault(at: cut + length, .crash(0), for: 4_000_000_000))
+        plan.faultDuration = 8_000_000_000
+        return plan
+    }
+
     /// Clients still reach a replica that no node reaches, for longer than `max_lag_ms`. Sometimes
     /// it restarts meanwhile.
     static func cutOffReplicas(_ random: inout SplitMix64) -> Plan {

@@ -65,8 +65,12 @@ extension World {
         guard let keyDisk = process.keyDisk else { return }
         process.engine.beginLoading()
         process.published.effects.load(true)
-        let limit = node.bootCount > 1 ? plan.disk.loadTimeMax : 0
-        let end = time + storage.drawLoadTime() + storage.drawSlowLoad(upTo: limit)
+        var end = time + storage.drawLoadTime()
+        // The count is 0 during the node's first process, which has no keys to load.
+        if node.bootCount > 0 {
+            let least = node.index == 0 ? plan.disk.firstNodeLoadTime : 0
+            end += max(least, storage.drawSlowLoad(upTo: plan.disk.loadTimeMax))
+        }
         process.dataThread.lastTask = end
         schedule(.keys(.loaded), for: node, at: end)
         schedule(.keys(.tick), for: node, at: end + Self.keyInterval)

@@ -61,6 +61,14 @@ extension Scenario {
             plan.addLatePrimaries(&$0)
             return plan
         },
+        Scenario("slow-loads", "a shard restarts, and its primary loads its keys for long") {
+            var plan = Plan.keepingKeys(&$0)
+            plan.addSlowLoad(&$0)
+            return plan
+        },
+        Scenario(
+            "unreported-writes", "a primary loses power with writes that its replicas lack",
+            draw: Plan.unreportedWrites),
         Scenario("durability-switches", "power fails while nodes start and stop flushing") {
             var plan = Plan.keepingKeys(&$0)
             plan.addDurabilitySwitches(&$0)

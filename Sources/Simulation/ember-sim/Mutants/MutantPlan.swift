@@ -93,7 +93,7 @@ enum MutantPlan {
         case .backlogSentAgain, .effectsSkipped, .forkIgnored, .copyMissesEffects, .copyOffByOne,
             .unfinishedInSync, .handoverEarly, .leastDataWins, .formerPrimaryHeard,
             .promiseBroken, .keysNotFlushed, .reportedDataMoves, .fenceSkipped,
-            .emptyPrimaryServed, .lossByLastReport, .leaseBeforeRole, .pauseBeforeThreads,
+            .emptyPrimaryServed, .leaseBeforeRole, .pauseBeforeThreads,
             .handoverDropsReplies, .waitCountsSent, .writersNeverWait, .unsentEffectsDropped,
             .repliesBeforeEffects, .fullLinkNeverFed:
             ["failovers", "databases"]
@@ -102,7 +102,9 @@ enum MutantPlan {
         case .unfinishedBaseCounts, .oldKeysRemovedEarly: ["power-cuts", "failovers"]
         case .unwrittenAcknowledged: ["full-key-disks"]
         case .damageTakenForTornEnd, .damagedPrimaryLeads: ["damaged-keys"]
-        case .staleReplicaPromoted, .loadingPrimaryGivenUp: ["late-primaries"]
+        case .staleReplicaPromoted: ["late-primaries"]
+        case .loadingPrimaryGivenUp: ["slow-loads", "late-primaries"]
+        case .lossByLastReport: ["unreported-writes", "failovers"]
         case .flushingStopsEarly, .syncWithoutFlushes, .switchIgnoresEarlierWrites:
             ["durability-switches"]
         case .completeFilesForgotten, .divergedWritesDropped: ["broken-copies", "failovers"]
