@@ -39,6 +39,7 @@ extension ClusterEngine {
     package var leaderContact: Instant? { raft.lastHeardLeader }
     package var commitIndex: LogIndex { raft.commitIndex }
     package var lastIndex: LogIndex { raft.lastIndex }
+    package var lastPosition: LogPosition { raft.lastPosition }
     /// Where the last durable snapshot ends.
     package var snapshotPoint: SnapshotPoint { raft.snapshotPoint }
     package var raftConfiguration: RaftConfiguration { raft.configuration }

@@ -12,6 +12,7 @@ import WireCodec
 ///
 /// - The survivors never have two logs with a leader.
 /// - The new log has every entry that a survivor has applied before its promise.
+/// - The new log continues the newest log that a survivor had at its promise.
 /// - While the quorum lives, no node promises a recovery or forces one.
 /// - Within 10 s plus `max_lease_ms` of a request that no fault disturbs, each shard with a
 ///   surviving member in sync is served.
@@ -33,6 +34,8 @@ final class RecoveryChecker: Checker {
 
     /// The highest entry that each node has applied, in any of its processes.
     private var applied: [Int: (log: LogName, index: LogIndex)] = [:]
+    /// The end of each node's log, without the entries that it got after a promise.
+    private var ends: [Int: (log: LogName, position: LogPosition)] = [:]
     /// The first request since the last loss.
     private var request: (lossCount: Int, time: Int64)?
     private var outage: Outage?
@@ -60,6 +63,7 @@ final class RecoveryChecker: Checker {
                 "n\(node.index) forces a log that ends at \(force.lastKept), and n\(other.index) "
                     + "has applied \(known.index)")
         }
+        compareEnds(with: force, by: node, in: world)
         guard let request, let state = node.process?.engine.state else { return }
         let limit = Self.recoveryLimit + state.settings.leaseLengthMax.wholeNanoseconds
         let copies = world.nodes.filter { !force.lost.contains($0.index) }
@@ -82,6 +86,31 @@ final class RecoveryChecker: Checker {
             shards: shards.map(\.id))
     }
 
+    /// `lost-quorum.md` gives up the latest changes only "if they had reached only the lost nodes".
+    /// A survivor may have a committed entry without knowing that it is committed.
+    private func compareEnds(with force: Force, by node: SimNode, in world: World) {
+        for other in world.nodes where other !== node && !force.lost.contains(other.index) {
+            guard let end = ends[other.index], end.log.timeline == force.parent,
+                world.recovery.standings[other.index]?.isFenced == true,
+                force.last.isOlder(than: end.position)
+            else { continue }
+            world.fail(
+                .recoveryLosesEntry,
+                "n\(node.index) forces a log that ends at \(force.last), and that of "
+                    + "n\(other.index) ends at \(end.position)")
+        }
+    }
+
+    /// A node that has promised can still lose entries that it has not flushed.
+    private func noteEnd(of node: SimNode, _ process: SimProcess) {
+        let log = process.summary.log
+        let position = process.engine.lastPosition
+        let hasShrunk = ends[node.index].map {
+            $0.log == log && position.isOlder(than: $0.position)
+        }
+        if !process.summary.isFenced || hasShrunk == true { ends[node.index] = (log, position) }
+    }
+
     func stepped(_ node: SimNode, in world: World) {
         guard world.recovery.isOn, let process = node.process,
             case let summary = process.summary, summary.identity.cluster == world.cluster
@@ -91,6 +120,7 @@ final class RecoveryChecker: Checker {
         if summary.applied > known ?? .zero, !summary.isFenced {
             applied[node.index] = (summary.log, summary.applied)
         }
+        noteEnd(of: node, process)
         if world.recovery.lossCount == 0, summary.isFenced || !world.recovery.forces.isEmpty {
             world.fail(
                 .recoveryDespiteQuorum,
@@ -179,5 +209,12 @@ final class RecoveryChecker: Checker {
                 .lostNodeServesOn,
                 "n\(node.index) serves, and has been back since \(seconds(since)) s")
         }
+    }
+}
+
+extension LogPosition {
+    /// Whether a log that ends here is less up to date (Raft, section 5.4.1).
+    fileprivate func isOlder(than other: LogPosition) -> Bool {
+        (term, index) < (other.term, other.index)
     }
 }

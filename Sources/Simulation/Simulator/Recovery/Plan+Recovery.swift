@@ -41,6 +41,29 @@ extension Plan {
         return plan
     }
 
+    /// The leader survives the loss, but is cut off just then, and appends an entry that no other
+    /// survivor gets. Survivors fetch only committed entries from each other, so their logs still
+    /// differ at the recovery.
+    static func strandedLeader(_ random: inout SplitMix64) -> Plan {
+        var plan = replicated(&random)
+        plan.hasWitness = random.chance(700)
+        plan.keepingShare = 650
+        plan.clients.thinkTime = 80_000_000
+        plan.workload.largeUnitByteLimit = 2_000
+
+        let loss = time(3_000 + random.below(2_000))
+        let leader = random.below(plan.nodeCount)
+        let alone = UInt64(1) << UInt64(leader)
+        let others = (1 << UInt64(plan.nodeCount + plan.spareCount) - 1) & ~alone
+        plan.schedule.add(Fault(at: loss - time(1_500), .transfer(leader)))
+        plan.schedule.add(Fault(at: loss - time(1), .split(alone, others), for: time(3_000)))
+        plan.add(.kill, at: loss, &random)
+        plan.schedule.add(Fault(at: loss + time(10), .setLease(leader, milliseconds: 1_200)))
+        plan.add(.ask, at: loss + time(random.below(5_000)), &random)
+        plan.faultDuration = loss + time(16_000)
+        return plan
+    }
+
     private mutating func addRecovery(ofLossAt loss: Int64, _ random: inout SplitMix64) {
         // Some nodes return in the middle of the recovery, and some only when it is over.
         let absence = random.pick([0, 1_000 + random.below(9_000), 10_000 + random.below(15_000)])

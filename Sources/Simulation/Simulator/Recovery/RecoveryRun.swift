@@ -18,16 +18,18 @@ package struct Force {
     let timeline: Timeline
     /// The survivor's former log, and the last entry of it that the new log keeps.
     let parent: Timeline
-    let lastKept: LogIndex
+    let last: LogPosition
     /// The nodes that the request has named as lost, by their numbers.
     let lost: Set<Int>
+
+    var lastKept: LogIndex { last.index }
 }
 
 /// A node as its last turn has left it.
 struct Standing {
     let log: LogName
     /// The end of that log.
-    var lastIndex: LogIndex
+    var last: LogPosition
     let isFenced: Bool
     /// Whether a snapshot that replaces its log is on its way to the disk.
     let isWriting: Bool

@@ -56,7 +56,8 @@ extension World {
         }.max { $0.summary.term < $1.summary.term }
     }
 
-    /// Does nothing unless the cluster has a leader, and a member would be left.
+    /// Does nothing unless the cluster has a leader, and a member would be left. A leader that has
+    /// just been cut off survives.
     private func loseQuorum(by event: QuorumEvent, number: Int, _ random: inout SplitMix64) {
         guard let leader = survivingLeader else { return }
         let configuration = leader.summary.raftConfiguration
@@ -67,7 +68,7 @@ extension World {
         }
         let losesAllVoters = random.chance(250)
         var victims: [Int] = []
-        for node in members {
+        for node in members where node.process !== leader || !isCutOff(node) {
             let isVoter = node.identity.map { configuration.isVoter($0.raftID) } == true
             let isNeeded = isVoter && (losesAllVoters || !isQuorum(victims, of: halves))
             if isNeeded || random.chance(100) { victims.append(node.index) }
@@ -79,6 +80,10 @@ extension World {
         enter("lost: \(victims.sorted()), of the voters \(voterNumbers(in: configuration))")
         guard event == .cut else { return victims.forEach { destroy(nodes[$0]) } }
         forEachLink(of: victims) { network.block($0, $1) }
+    }
+
+    private func isCutOff(_ node: SimNode) -> Bool {
+        nodes.allSatisfy { $0 === node || network.isBlockedEitherWay(node.index, $0.index) }
     }
 
     private func voterNumbers(in configuration: RaftConfiguration) -> [Int] {
@@ -178,9 +183,9 @@ extension World {
         let summary = process.summary
         let before = recovery.standings[node.index]
         var standing = Standing(
-            log: summary.log, lastIndex: process.engine.lastIndex, isFenced: summary.isFenced,
+            log: summary.log, last: process.engine.lastPosition, isFenced: summary.isFenced,
             isWriting: process.engine.snapshotPoint.index > summary.applied)
-        if standing.isWriting, let before { standing.lastIndex = before.lastIndex }
+        if standing.isWriting, let before { standing.last = before.last }
         recovery.standings[node.index] = standing
         guard let before, before.log.cluster == cluster, standing.log.cluster == cluster else {
             return
@@ -195,7 +200,7 @@ extension World {
             return springAmbush(at: .adopted, of: node)
         }
         let force = Force(
-            timeline: summary.timeline, parent: before.log.timeline, lastKept: before.lastIndex,
+            timeline: summary.timeline, parent: before.log.timeline, last: before.last,
             lost: namedNodes(in: process.engine.state))
         recovery.forces.append(force)
         counters.recoveries += 1

@@ -210,6 +210,9 @@ extension Scenario {
         Scenario("lost-quorum", "most voters are lost or cut off, and operators recover") {
             .losingQuorum(&$0)
         },
+        Scenario("stranded-leader", "a lost quorum leaves survivors whose logs differ") {
+            .strandedLeader(&$0)
+        },
         Scenario("swarm", "everything drawn anew for each seed") { random in
             var plan = Plan.varied(
                 nodeCount: [1, 2, 3, 3, 4, 5, 5, 7][random.below(8)], spareCount: random.below(3),

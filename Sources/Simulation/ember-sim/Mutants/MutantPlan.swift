@@ -75,8 +75,8 @@ enum MutantPlan {
             ["own-settings"]
         case .oneNodeRaisesLease, .ownStallBlamesPrimary, .lapsedLeaseRefuses: ["stalls"]
         case .endedLockoutStays: ["lockouts"]
-        case .olderSurvivorChosen, .livingQuorumOverruled, .silentSurvivorIgnored,
-            .returnedNodeServesOn:
+        case .olderSurvivorChosen: ["stranded-leader", "lost-quorum"]
+        case .livingQuorumOverruled, .silentSurvivorIgnored, .returnedNodeServesOn:
             ["lost-quorum"]
         case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
         case .stuckThreadKeepsLease: ["stuck-threads"]
