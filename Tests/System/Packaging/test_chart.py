@@ -130,7 +130,7 @@ def test_a_bucket_gives_settings_that_nodes_know_and_only_nodes_get_its_secrets(
     ({"founding": {"replicasPerShard": 0}}, 3, "0", "sync", None),
     ({"settings": {"persistence": "none"}}, 9, "2", "async", "none"),
     ({"settings": {"persistence": "none"}, "durability": "sync"}, 9, "2", "sync", "none"),
-    # What the changelog tells the users of `helm template` to pin.
+    # The changelog tells the users of `helm template` to pin these values.
     ({"founding": {"replicasPerShard": 1}, "durability": "async"}, 6, "1", "async", None)])
 def test_a_new_cluster_is_safe_unless_the_values_say_otherwise(
         render, values, pods, replicas, durability, persistence):
