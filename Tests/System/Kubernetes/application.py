@@ -55,7 +55,7 @@ class Client(ledger.Client):
         try:
             return self.library.execute_command(*words)
         except (redis.RedisError, redis.exceptions.RedisClusterException) as error:
-            print(time.strftime("%T"), repr(error), file=sys.stderr)
+            print(time.strftime("%T"), f"{type(error).__name__}: {error}", file=sys.stderr)
             raise OSError from error
 
 
