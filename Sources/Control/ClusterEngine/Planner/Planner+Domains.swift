@@ -81,17 +81,17 @@ extension Planner {
         trim(donor.index)
     }
 
-    /// Plans a swap of replicas for a shard whose members are all on one host, when there is no
+    /// Plans a swap of replicas for a shard whose writes depend on one host, when there is no
     /// spare. The shard releases a replica, which joins another shard and frees one of its replicas
     /// in return.
     ///
     /// The group lacks that copy until two full syncs are over. The other group keeps all its
-    /// copies, and the loss of the host would have taken all copies of this group anyway.
+    /// copies, and the loss of the host would have stopped this group's writes anyway.
     private mutating func exchangeReplica(of index: Int) -> Bool {
         let group = layout.groups[index]
         // Every shard must have all its replicas, because a shard that lacks one would take the
         // released replica for itself.
-        guard group.members.areOnOneHost, mayWaitForReplica(group, giving: 1),
+        guard dependsOnOneHost(group), mayWaitForReplica(group, giving: 1),
             group.members.allSatisfy({ !hasRecentDefect($0) && !isImpaired($0) }),
             layout.groups.allSatisfy({ !$0.isServing || $0.stayingCount >= copyCount }),
             let replica = surplus(of: group)
@@ -119,14 +119,15 @@ extension Planner {
         return true
     }
 
-    /// Frees a replica of another shard if even the best spare would leave this shard on a single
-    /// host. This also continues a swap of replicas, in which this shard would otherwise take back
-    /// the replica that it has just released.
+    /// Frees a replica of another shard if this shard would depend on one host, and even the best
+    /// spare would add no location to it. This also continues a swap of replicas, in which this
+    /// shard would otherwise take back the replica that it has just released.
     mutating func fetchReplicaFromOtherHost(for index: Int) {
         let group = layout.groups[index]
         guard mayWaitForReplica(group, giving: 0), !group.isTouched,
-            let spare = bestSpare(for: group),
-            (group.members + [layout.spares[spare]]).areOnOneHost, let donor = donor(for: group)
+            let spare = bestSpare(for: group), !widens(group, layout.spares[spare].site),
+            dependsOnOneHost(group, with: group.members + [layout.spares[spare]]),
+            let donor = donor(for: group)
         else { return }
         freeReplica(of: donor, because: "\(group.name) needs a replica on another host")
     }
@@ -191,7 +192,11 @@ extension Planner {
                 helps(freed), layout.groups[index].keepsSpread(replacing: freed, by: spare.site),
                 (spare.node.promotion == .mustNot) == (freed.node.promotion == .mustNot)
             else { continue }
-            return (index, position)
+            // Passing the dependence on to the donor is worth it only to save the shard's keys.
+            let remaining = group.members.filter { $0.id != freed.id }
+            let risksDonor =
+                dependsOnOneHost(group, with: remaining) && !dependsOnOneHost(layout.groups[index])
+            if needy.members.areOnOneHost || !risksDonor { return (index, position) }
         }
         return nil
     }
@@ -199,6 +204,17 @@ extension Planner {
     // MARK: Queries
 
     func canSeparate(_ group: Layout.Group) -> Bool { isWhole(group) && isCrowded(group) }
+
+    /// Whether the loss of one host would leave the shard with fewer copies than a write needs.
+    ///
+    /// - Parameter members: Those that the shard would have; nil for its present ones.
+    func dependsOnOneHost(_ group: Layout.Group, with members: [Layout.Member]? = nil) -> Bool {
+        let staying = (members ?? group.members).filter(\.isStaying)
+        let floor = view.state.requiresReplica(in: group.id) ? 2 : 1
+        return staying.contains { lost in
+            staying.count { !$0.site.isOnHost(of: lost.site) } < floor
+        }
+    }
 
     private func isWhole(_ group: Layout.Group) -> Bool {
         group.members.count == copyCount && group.members.allSatisfy(\.isUsable)

@@ -126,6 +126,9 @@ extension Planner {
                 $0.members.areOnOneHost && !member.site.isOnHost(of: $0.primary.site)
             }
         }
+        // A shard with two copies that needs both is waiting for a third host.
+        let dependent = lacking.filter { !$0.members.areOnOneHost && dependsOnOneHost($0) }
+        choice.prefer { member in dependent.contains { addsDomain(member, to: $0) } }
         choice.prefer { member in crowded.contains { addsDomain(member, to: $0) } }
         choice.prefer { member in crowded.contains { separates(member, $0) } }
         // Prefer to release a replica that is not in sync yet, because no complete copy is lost.

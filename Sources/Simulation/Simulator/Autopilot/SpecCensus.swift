@@ -170,7 +170,7 @@ struct SpecCensus {
     func neededCopyCount(of shard: Shard, without node: NodeID, for goal: ClusterSpec.Goal) -> Int {
         // "Without a spare, two shards exchange replicas" (`autopilot.md`). They do so while no
         // other shard lacks a member.
-        if goal == .failureDomains, canSpareReplica, isOnOneHost(members(of: shard)),
+        if goal == .failureDomains, canSpareReplica, dependsOnOneHost(shard),
             serving.allSatisfy({ members(of: $0).count == copyCount })
         {
             return copyCount - 1
@@ -185,12 +185,17 @@ struct SpecCensus {
 
     private func isOnOneHost(_ nodes: [ClusterNode]) -> Bool { Set(nodes.map(\.host)).count == 1 }
 
+    /// Whether "the loss of one host would stop its writes" (`autopilot.md`).
+    private func dependsOnOneHost(_ shard: Shard) -> Bool {
+        let hosts = members(of: shard).map(\.host)
+        let floor = state.requiresReplica(shard) ? 2 : 1
+        return hosts.contains { lost in hosts.count { $0 != lost } < floor }
+    }
+
     /// Whether the shard is on one host, and a spare or an exchange of replicas could end that.
     private func canLeaveHost(_ shard: Shard) -> Bool {
         let own = members(of: shard)
-        guard isOnOneHost(own), state.cutLinks.isEmpty,
-            state.nodes.allSatisfy({ state.impairments[$0.id] == nil && !hasRecentDefect($0.id) })
-        else { return false }
+        guard isOnOneHost(own), areAllWell else { return false }
         if spares.contains(where: { !isOnOneHost(own + [$0]) }) { return true }
         let mayExchange =
             canSpareReplica && serving.allSatisfy { staying(in: $0).count >= copyCount }
@@ -202,6 +207,30 @@ struct SpecCensus {
                     && Set(after.map(domain)).count >= Set(partner.map(domain)).count
             }
         }
+    }
+
+    /// Whether two of the shard's three copies share a host, and another shard has two members in a
+    /// failure domain that this one lacks, so that an exchange helps the one and costs the other
+    /// nothing.
+    private func canGainThirdHost(_ shard: Shard) -> Bool {
+        let own = members(of: shard)
+        guard copyCount == 3, dependsOnOneHost(shard), !isOnOneHost(own), areAllWell,
+            spares.isEmpty, serving.allSatisfy({ members(of: $0).count == copyCount }),
+            serving.flatMap(members).allSatisfy(isUsable)
+        else { return false }
+        let hosts = Set(own.map(\.host))
+        let domains = Set(own.map(domain))
+        return serving.contains { other in
+            let partner = members(of: other)
+            let elsewhere = partner.map(domain).filter { !domains.contains($0) }
+            return Set(elsewhere).count < elsewhere.count
+                && (dependsOnOneHost(other) || hosts.isDisjoint(with: partner.map(\.host)))
+        }
+    }
+
+    private var areAllWell: Bool {
+        state.cutLinks.isEmpty
+            && state.nodes.allSatisfy { state.impairments[$0.id] == nil && !hasRecentDefect($0.id) }
     }
 
     private func hasRecentDefect(_ id: NodeID) -> Bool {
@@ -294,7 +323,9 @@ struct SpecCensus {
         if members.first?.isLeaving == true, !staying.isEmpty { add("has a leaving primary") }
         let domainCount = Set(staying.map(domain)).count
         if domainCount < min(staying.count, copyCount) {
-            let isBlocked = separatingSpares(for: shard).isEmpty && !canLeaveHost(shard)
+            let isBlocked =
+                separatingSpares(for: shard).isEmpty && !canLeaveHost(shard)
+                && !canGainThirdHost(shard)
             add("has two members in one \(spec.failureDomain)", isBlocked ? .tooFewDomains : nil)
             let all = state.nodes.filter { !isLost($0) && !$0.isLeaving }
             found[found.count - 1].isTolerated =

@@ -9,12 +9,7 @@ import Testing
     private func cluster(_ shards: String, spares: String = "", shardCount: Int) -> PlannedCluster {
         let spec = ClusterSpec(shardCount: shardCount, replicasPerShard: 2)
         var cluster = PlannedCluster(shards, spares: spares, spec)
-        cluster.apply(.raiseLevel(.eighth, seen: .max))
-        cluster.apply(.configure(SettingsChange(founding: .sync)))
-        for shard in cluster.state.shards {
-            guard let pending = cluster.state.pendingSwitch(of: shard.id) else { continue }
-            cluster.apply(.automate(.confirmSwitch(pending, primarySince: shard.primarySince)))
-        }
+        cluster.useFloors()
         return cluster
     }
 

@@ -106,6 +106,13 @@ struct PlannedCluster {
     /// The members that are up and in sync.
     func copyCount(of shard: Shard) -> Int { shard.inSync.count { isUp($0.node) } }
 
+    /// Whether the loss of one host would stop the shard's writes.
+    func dependsOnOneHost(_ shard: Shard) -> Bool {
+        let hosts = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0]?.host }
+        let floor = state.requiresReplica(shard) ? 2 : 1
+        return hosts.contains { lost in hosts.count { $0 != lost } < floor }
+    }
+
     private func isUp(_ node: NodeID) -> Bool { reports[node]?.health == .alive }
 
     // MARK: What happens to it
@@ -145,6 +152,16 @@ struct PlannedCluster {
 
     mutating func useSync() {
         #expect(apply(.configure(SettingsChange(\.durability, .sync))) == .changed)
+    }
+
+    /// Gives the cluster the durability of a new one.
+    mutating func useFloors() {
+        apply(.raiseLevel(.eighth, seen: .max))
+        apply(.configure(SettingsChange(founding: .sync)))
+        for shard in state.shards {
+            guard let pending = state.pendingSwitch(of: shard.id) else { continue }
+            apply(.automate(.confirmSwitch(pending, primarySince: shard.primarySince)))
+        }
     }
 
     /// Starts a planned failover to the node, as an operator.
@@ -218,7 +235,7 @@ struct PlannedCluster {
         let due = plan.steps.first { $0.isReady && state.isAutomatic($0.goal, by: spec) }
         guard let due else { return false }
         let before = servingShards.map { (id: $0.id, copyCount: copyCount(of: $0)) }
-        let onOneHost = Impact(in: view).shardsOnOneHost
+        let dependent = servingShards.filter(dependsOnOneHost).map(\.id)
         let outcome = start(
             due.job, by: Job.Creator.autopilot.text, for: .step(due.goal, reason: due.reason))
         taken.append(due)
@@ -229,7 +246,7 @@ struct PlannedCluster {
         for (id, count) in before {
             let left = state.shards[id].map(copyCount) ?? 0
             let mayExchange =
-                onOneHost.contains(id)
+                dependent.contains(id)
                 && (!state.settings.requiresReplicas || spec.replicasPerShard > 1)
             let needed = spec.replicasPerShard + (mayExchange ? 0 : 1)
             #expect(left >= min(count, needed), "after \(history)")

@@ -22,6 +22,14 @@ import Testing
         return cluster
     }
 
+    /// Each shard has the floor of a new cluster, and hosts are the failure domains.
+    private func clusterWithFloor(_ shards: String) -> PlannedCluster {
+        var cluster = cluster(shards)
+        cluster.spec.failureDomain = .host
+        cluster.useFloors()
+        return cluster
+    }
+
     private func findings(_ cluster: PlannedCluster) -> [Finding] {
         var rules = FindingRules(
             cluster.view, ClusterSummary(cluster.view), wallTime: cluster.wallTime)
@@ -77,6 +85,35 @@ import Testing
         #expect(
             cluster.history.map { $0.prefix { $0 != " " } } == ["release", "add", "release", "add"])
         #expect(ClusterSummary(cluster.view).health == .healthy && cluster.plan.isConverged)
+    }
+
+    @Test(arguments: ["112 332 123", "112 223 331", "211 322 133", "112 345"])
+    func `shards exchange replicas until no lost host stops their writes`(shards: String) {
+        var cluster = clusterWithFloor(shards)
+        #expect(cluster.servingShards.contains(where: cluster.dependsOnOneHost))
+        cluster.run()
+        let name: Comment = "after \(cluster.history)"
+        #expect(!cluster.servingShards.contains(where: cluster.dependsOnOneHost), name)
+        #expect(cluster.plan.isConverged && cluster.plan.steps.isEmpty, name)
+    }
+
+    @Test(arguments: ["112 221 112", "112 123"])
+    func `no exchange begins if a shard would depend on one host either way`(shards: String) {
+        let cluster = clusterWithFloor(shards)
+        #expect(cluster.plan.steps.isEmpty && Set(cluster.blockers) == [.tooFewDomains])
+    }
+
+    @Test func `nine nodes on three hosts end with a copy of each shard on each host`() {
+        var random = SplitMix64(seed: 1)
+        for _ in 0..<50 {
+            let hosts = Array("111222333").shuffled(using: &random)
+            let shards = [0, 3, 6].map { String(hosts[$0..<$0 + 3]) }.joined(separator: " ")
+            var cluster = clusterWithFloor(shards)
+            cluster.run()
+            let name: Comment = "\(shards) after \(cluster.history)"
+            #expect(!cluster.servingShards.contains(where: cluster.dependsOnOneHost), name)
+            #expect(cluster.servingShards.allSatisfy { $0.replicas.count == 2 }, name)
+        }
     }
 
     @Test func `only one shard at a time lacks its replica`() {
