@@ -129,8 +129,9 @@ extension Plan {
         return plan
     }
 
-    /// The restore closes its slots. A node is often cut off just before, so that it does not hear
-    /// of that while it still has its lease.
+    /// The restore closes its slots. A node is cut off just before, or its disk is slow, so that it
+    /// does not apply that entry while it still has its lease. A cut often delays the request
+    /// instead, and a slow disk does not.
     static func closingSlots(_ random: inout SplitMix64) -> Plan {
         let cluster = random.chance(200) ? failingOverDatabases(&random) : nil
         var plan = restoring(&random, in: cluster)
@@ -138,12 +139,17 @@ extension Plan {
         let start = plan.schedule.faults.first {
             if case .archive(.restore, _) = $0.action { true } else { false }
         }
-        if let start, random.chance(600) {
+        guard let start else { return plan }
+        if random.chance(300) {
             let alone: UInt64 = 1 << random.below(plan.nodeCount)
             let everybody: UInt64 = 1 << (plan.nodeCount + plan.spareCount) - 1
             let cut = Fault.Action.split(alone, everybody & ~alone)
             let at = max(0, start.at - time(random.below(100)))
             plan.schedule.add(Fault(at: at, cut, for: time(200 + random.below(2_000))))
+        } else {
+            let slowness = Fault.Action.slow(random.below(plan.nodeCount), 600_000)
+            let at = max(0, start.at - time(100))
+            plan.schedule.add(Fault(at: at, slowness, for: time(1_000)))
         }
         return plan
     }

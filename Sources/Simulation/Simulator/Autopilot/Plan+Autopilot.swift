@@ -84,6 +84,35 @@ extension Plan {
         return plan
     }
 
+    /// The facts change between a plan and its step. First a replica dies that has just answered
+    /// the leader, while two shards wait to merge. Then the spec changes faster than steps commit.
+    static func racingPlanner(_ random: inout SplitMix64) -> Plan {
+        var plan = piloted(size: (all: 4, shards: 2), movesSlots: true, &random)
+        plan.replicaCount = 2
+        // Under `async`, the dead replica stays in the in-sync set. Its witness tells the leader.
+        plan.promisingShare = 200
+        plan.hasWitness = true
+        var spec = drawSpec(shardCount: 2, &random)
+        spec.replicasPerShard = 1
+        let zones = [0, 1, 1, 0].map { AutopilotPlan.zoneNames[$0] }
+        let hosts = zones.indices.map { "host\($0)" }
+        plan.autopilot = AutopilotPlan(spec: spec, zones: zones, hosts: hosts, hasEqualShards: true)
+
+        let death = time(3_000 + random.below(1_000))
+        plan.schedule = Schedule()
+        plan.schedule.add(Fault(at: time(1_000), .request(.pause, 8_000)))
+        plan.schedule.add(Fault(at: time(1_100), .request(.shards, 1)))
+        plan.schedule.add(Fault(at: death, .kill(2 + random.below(2)), for: time(2_000)))
+        plan.schedule.add(Fault(at: death + time(20), .request(.resume, 0)))
+        let interval = time(4 + random.below(20))
+        for number in 0..<12 {
+            let request = Fault.Action.request(.replicas, [2, 0, 1][number % 3])
+            plan.schedule.add(Fault(at: time(9_000) + Int64(number) * interval, request))
+        }
+        plan.faultDuration = time(10_000)
+        return plan
+    }
+
     private static func time(_ milliseconds: Int) -> Int64 { Int64(milliseconds) * 1_000_000 }
 
     private static func piloted(

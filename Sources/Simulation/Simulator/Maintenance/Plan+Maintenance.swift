@@ -60,6 +60,22 @@ extension Plan {
         return plan
     }
 
+    /// Operators keep asking for a handover to a node while the leader decides about its window.
+    static func racingGrants(_ random: inout SplitMix64) -> Plan {
+        var plan = maintaining(&random)
+        plan.schedule = Schedule()
+        for number in 0..<4 {
+            let node = random.below(plan.nodeCount + plan.spareCount)
+            var at = Int64(500 + 1_100 * number) * 1_000_000
+            plan.schedule.add(Fault(at: at, .maintain(node, .node, .early), for: 100_000_000))
+            for _ in 0..<8 {
+                at += Int64(1_000 + random.below(5_000)) * 1_000
+                plan.schedule.add(Fault(at: at, .handOver(node)))
+            }
+        }
+        return plan
+    }
+
     /// A run of `autopilot` or `reshaping`, with scripts.
     static func maintainingAmongFaults(_ random: inout SplitMix64) -> Plan {
         var plan = random.chance(600) ? repairing(&random) : reshaping(&random)

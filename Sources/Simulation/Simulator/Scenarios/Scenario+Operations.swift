@@ -10,6 +10,9 @@ extension Scenario {
         Scenario("reshaping", "the planner forms and empties shards while nodes fail") {
             .reshaping(&$0)
         },
+        Scenario("planner-races", "a replica dies, or the spec changes, just before a step") {
+            .racingPlanner(&$0)
+        },
         Scenario("shared-hosts", "shards begin on one host each, and nodes fail as they part") {
             .sharingHosts(&$0)
         },
@@ -50,6 +53,9 @@ extension Scenario {
         },
         Scenario("maintenance-faults", "maintenances race while nodes fail and the spec changes") {
             .maintainingAmongFaults(&$0)
+        },
+        Scenario("grant-races", "handovers to a node race with the grant of its maintenance") {
+            .racingGrants(&$0)
         },
         Scenario("archive", "backups and streams go to a bucket that fails, as nodes do") {
             .archiving(&$0)

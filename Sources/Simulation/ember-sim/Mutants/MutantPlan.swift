@@ -52,12 +52,14 @@ enum MutantPlan {
         case .voterRemoved, .failedNodeLeadsAgain, .impairedReplicaKept, .impairedPrimaryKept,
             .widespreadFaultChased, .slowReplicaAwaited:
             ["lasting-faults", "autopilot-harm"]
-        case .stepGuardIgnored, .massFailureRepaired, .repairWaitSkipped, .removedBeforeSuccessor,
+        case .stepGuardIgnored, .deadCopyCounted: ["planner-races", "reshaping", "autopilot"]
+        case .massFailureRepaired, .repairWaitSkipped, .removedBeforeSuccessor,
             .operatorOverruled, .handoverForced, .spareIgnoresDomain, .primariesNeverRest:
             ["autopilot", "reshaping"]
-        case .deadCopyCounted, .slotsGoToThinShard: ["reshaping", "autopilot"]
+        case .slotsGoToThinShard: ["reshaping", "autopilot"]
         case .loadLacksThreshold: ["balance"]
-        case .otherGrantsIgnored, .grantGuardIgnored, .nodesNotProbed, .coveredNodeReplaced,
+        case .grantGuardIgnored: ["grant-races", "maintenance"]
+        case .otherGrantsIgnored, .nodesNotProbed, .coveredNodeReplaced,
             .grantedBeforeHandover, .leaderGranted, .grantedBeforeLink:
             ["maintenance", "maintenance-faults"]
         default: scenarios(forLeases: mutant)
