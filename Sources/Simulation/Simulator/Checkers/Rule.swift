@@ -407,7 +407,7 @@ package enum Rule: String, Sendable {
 
     /// The survivors have two logs with a leader.
     case survivorsSplit
-    /// The new log lacks an entry that a survivor had applied before its promise.
+    /// The new log lacks an entry that a survivor had applied, or a survivor had a newer log.
     case recoveryLosesEntry
     /// A node accepts or begins a recovery while the cluster has its quorum.
     case recoveryDespiteQuorum
