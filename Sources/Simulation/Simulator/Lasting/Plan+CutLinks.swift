@@ -57,10 +57,12 @@ extension Plan {
         return plan
     }
 
-    /// Sometimes also cuts a primary off from both its replicas, for long enough to replace it.
+    /// Sometimes replaces the cuts by those between a primary and both its replicas, for long
+    /// enough to replace it. With more cuts, an expired lease would mostly come first.
     private mutating func mayCutOffPrimary(of shard: Int, at: Int64, _ random: inout SplitMix64) {
         let replicas = firstReplicas(of: shard)
         guard replicas.count == 2, nodeCount + spareCount > 3, random.chance(700) else { return }
+        schedule = Schedule(schedule.faults.filter { $0.at == 0 })
         for replica in replicas {
             schedule.add(Fault(at: at, .split(1 << UInt64(shard), 1 << UInt64(replica))))
         }
