@@ -66,6 +66,8 @@ extension Plan {
         for replica in replicas {
             schedule.add(Fault(at: at, .split(1 << UInt64(shard), 1 << UInt64(replica))))
         }
+        // Only a shard with `sync` durability has a floor.
+        promisingShare = 1_000
         faultDuration = at + 35_000 * Self.millisecond
     }
 
