@@ -39,7 +39,8 @@ extension Plan {
         let length = Int64(600 + random.below(400)) * 1_000_000
         // The first two spares are its replicas.
         let replicas: UInt64 = 0b11 << UInt64(plan.nodeCount)
-        plan.schedule.add(Fault(at: cut, .split(1, replicas), for: length + 200_000_000))
+        // The cut outlasts the failover, or the effects that are on their way would still arrive.
+        plan.schedule.add(Fault(at: cut, .split(1, replicas), for: 5_000_000_000))
         plan.schedule.add(Fault(at: cut + length, .crash(0), for: 4_000_000_000))
         plan.faultDuration = 8_000_000_000
         return plan
