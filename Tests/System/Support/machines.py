@@ -167,12 +167,15 @@ class Machine(Host, LibraryFaults):
 @contextlib.contextmanager
 def power_cut(*nodes):
     """The machines of these nodes lose all that was not flushed. They boot after the block."""
-    for node in nodes:
-        node.host.lose_power()
+    machines = dict.fromkeys(node.host for node in nodes)
+    for machine in machines:
+        machine.lose_power()
     end(nodes)
-    for node in nodes:
-        node.host.close()
+    for machine in machines:
+        machine.close()
     yield
-    for node in nodes:
-        node.host.reboot()
-        node.start()
+    for machine in machines:
+        machine.reboot()
+        for node in nodes:
+            if node.host is machine:
+                node.start()
