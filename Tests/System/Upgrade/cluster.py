@@ -110,7 +110,7 @@ class UpgradeCluster(Cluster):
 
     def promote(self, node):
         if node.get("/v1/nodes/self")["role"] != "primary":
-            self.operate("/v1/failovers", {"shard_id": node.shard_id})
+            self.operate("/v1/failovers", {"shard_id": node.shard_id, "target_node_id": node.id})
         self.await_health()
 
     def move_around(self, key):
