@@ -187,9 +187,11 @@ def test_a_borrowed_spare_that_dies_is_replaced():
 
 
 def test_a_node_that_has_recovered_relieves_a_starved_primary():
-    with HostedCluster(1, spares=1) as cluster, lossless_writes(cluster):
+    with HostedCluster(1, max_memory="200mb") as cluster, lossless_writes(cluster):
         [(first, second)] = cluster.shards().values()
-        [spare] = cluster.spares
+        # A spare with room for the keys would replace the starved replica after five seconds.
+        write_megabytes(first, KEYS[0], 15)
+        [spare] = cluster.add_spares("c", max_memory="8mb")
         wait_until(lambda: len(cluster.voters()) == 3, "three voters", 60)
         cluster.make_leader(spare)
         cluster.single_out(first)
