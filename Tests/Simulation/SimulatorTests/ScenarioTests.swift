@@ -38,9 +38,14 @@ import Testing
         #expect(ambushes == MoveStep.allCases.count * MoveParty.processes.count)
     }
 
-    @Test(arguments: ["autopilot", "reshaping", "shared-hosts"])
+    @Test(arguments: ["autopilot", "reshaping", "shared-hosts", "mixed-hosts"])
     func `the planner brings a cluster to its spec through faults`(name: String) throws {
         #expect(try PassedRun(name, seed: 11).count(of: "plannerSteps") > 0)
+    }
+
+    @Test func `a primary that is cut off from both replicas is replaced`() throws {
+        let run = try PassedRun("cut-links", seed: 98_200_005)
+        #expect(try run.count(of: "failovers") == 1)
     }
 
     @Test func `scripts kill the nodes that they are granted, and no shard suffers`() throws {

@@ -84,6 +84,20 @@ extension Plan {
         return plan
     }
 
+    /// Nine nodes stand on three hosts in any order, as pods do after a drain. A shard with two of
+    /// its three copies on one host must exchange a replica if its writes need two copies.
+    static func mixingHosts(_ random: inout SplitMix64) -> Plan {
+        var plan = piloted(size: (all: 9, shards: 3), movesSlots: false, &random)
+        plan.replicaCount = 6
+        plan.promisingShare = 1_000
+        var spec = drawSpec(shardCount: nil, &random)
+        spec.replicasPerShard = 2
+        let hosts = (0..<9).map { AutopilotPlan.zoneNames[$0 % 3] }.shuffled(using: &random)
+        let zones = random.chance(500) ? hosts : hosts.map { _ in "z" }
+        plan.autopilot = AutopilotPlan(spec: spec, zones: zones, hosts: hosts, hasEqualShards: true)
+        return plan
+    }
+
     /// The facts change between a plan and its step. First a replica dies that has just answered
     /// the leader, while two shards wait to merge. Then the spec changes faster than steps commit.
     static func racingPlanner(_ random: inout SplitMix64) -> Plan {

@@ -16,6 +16,9 @@ extension Scenario {
         Scenario("shared-hosts", "shards begin on one host each, and nodes fail as they part") {
             .sharingHosts(&$0)
         },
+        Scenario("mixed-hosts", "nine nodes begin on three hosts in any order, and some fail") {
+            .mixingHosts(&$0)
+        },
         Scenario("balance", "the planner balances a Zipf load, and then ignores noise") {
             .balancing(&$0)
         },
