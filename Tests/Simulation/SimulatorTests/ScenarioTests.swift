@@ -1,3 +1,4 @@
+import EmberCluster
 import TestKit
 import Testing
 
@@ -44,8 +45,17 @@ import Testing
     }
 
     @Test func `a primary that is cut off from both replicas is replaced`() throws {
-        let run = try PassedRun("cut-links", seed: 98_200_005)
-        #expect(try run.count(of: "failovers") == 1)
+        let seed: UInt64 = 98_200_005
+        let plan = try #require(Scenario.named("cut-links")).plan(seed: seed)
+        #expect(plan.schedule.text.contains(#/split n1 n4\n.* split n1 n7/#))
+        let world = World(plan: plan, seed: seed)
+        world.checkers = [LastingFaultChecker()]
+        world.runToEnd()
+        #expect(world.violation == nil)
+        let state = try #require(world.reference?.state)
+        #expect(state.failovers.count == 1)
+        let cutOff = try #require(world.nodes[1].identity).node
+        #expect(state.shards.allSatisfy { $0.primary != cutOff })
     }
 
     @Test func `scripts kill the nodes that they are granted, and no shard suffers`() throws {
