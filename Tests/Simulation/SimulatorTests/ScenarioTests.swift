@@ -1,3 +1,4 @@
+import ClusterEngine
 import EmberCluster
 import TestKit
 import Testing
