@@ -134,7 +134,9 @@ def test_a_switch_to_sync_does_not_hide_the_loss_of_earlier_writes():
             primary.ask("SET", "alone", 1)
             cluster.configure(durability="sync")
             primary.kill()
-        wait_until(lambda: primary_of(cluster) is replica, "the failover")
+            # If the cut ended sooner, the kernel would still deliver the write.
+            wait_until(lambda: primary_of(cluster) is replica, "the failover")
+        wait_until(lambda: replica.ask("EXISTS", "alone") == 0, "the replica serves without it")
         assert cluster.failovers()[0]["write_loss"] != "none"
         assert cluster.findings("write_loss")
         primary.start()
