@@ -6,6 +6,7 @@ import subprocess
 import time
 
 import pytest
+import redis
 
 from Tests.System.Support.hosted import HostedCluster
 from Tests.System.Support.processes import Repeater, wait_until
@@ -28,8 +29,10 @@ class Stray(Repeater):
         self.acknowledged_at = None
 
     def step(self):
-        if self.connection.attempt("SET", self.key, 1) == b"OK":
-            self.acknowledged_at = time.monotonic()
+        # A primary that gives way closes the connections whose writes still wait for its disk.
+        with contextlib.suppress(redis.ConnectionError):
+            if self.connection.attempt("SET", self.key, 1) == b"OK":
+                self.acknowledged_at = time.monotonic()
 
     def await_write(self):
         now = time.monotonic()
