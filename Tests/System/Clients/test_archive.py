@@ -140,7 +140,7 @@ def test_a_bank_comes_back_at_any_moment_after_the_loss_of_all_nodes(pytestconfi
     key.write_text(secrets.token_hex(32))
     kills, reshardings, restores = (4, 2, 6) if pytestconfig.option.small else (20, 5, 20)
     with Bucket() as bucket:
-        with BucketCluster(bucket, replicas=1, durability="sync", archive_key_file=key,
+        with BucketCluster(bucket, replicas=1, archive_key_file=key,
                            timeouts=DEFAULT_TIMINGS) as cluster:
             old = cluster.await_window()["cluster_id"]
             banks, faults, disaster = run_bank(cluster, kills, reshardings)

@@ -22,7 +22,7 @@ async def read(configuration):
 
 @pytest.mark.parametrize("protocol", ["RESP2", "RESP3"])
 def test_no_read_leaves_the_zone_of_the_client(protocol):
-    with ZonedCluster(replicas=2, durability="sync") as cluster:
+    with ZonedCluster(replicas=2) as cluster:
         configuration = example("Read in the same zone", cluster)["configuration"]
         configuration.protocol = glide.ProtocolVersion[protocol]
         configuration.request_timeout = 10_000

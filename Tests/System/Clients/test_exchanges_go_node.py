@@ -53,7 +53,7 @@ def named_primary(handshake, node):
 
 
 def databases(**options):
-    return Cluster(1, 2, keyspace="databases", has_sentinels=True, durability="sync", **options)
+    return Cluster(1, 2, keyspace="databases", has_sentinels=True, **options)
 
 
 @pytest.fixture

@@ -60,7 +60,7 @@ def hand_over(cluster):
 
 @pytest.fixture
 def cluster():
-    with Cluster(1, 2, keyspace="databases", has_sentinels=True, durability="sync") as cluster:
+    with Cluster(1, 2, keyspace="databases", has_sentinels=True) as cluster:
         yield cluster
 
 

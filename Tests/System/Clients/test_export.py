@@ -95,7 +95,7 @@ def servers_of(kind):
 def test_an_export_goes_on_through_a_failover_a_migration_and_a_restart_of_the_target(kind, size):
     pauses = []
     for _ in range(size(3, 1)):
-        with servers_of(kind) as servers, Cluster(3, 1, durability="sync") as cluster:
+        with servers_of(kind) as servers, Cluster(3, 1) as cluster:
             ours, theirs = Side(cluster.nodes), Side(servers)
             fill(ours, expires_fields=kind != "Redis 7.0")
             with Application(ours, expires_fields=kind != "Redis 7.0") as application:
@@ -393,7 +393,7 @@ def test_slots_that_lose_their_shard_fail_the_export():
 
 
 def test_a_cutover_goes_on_through_the_failover_of_one_of_our_primaries():
-    with standalone() as target, Cluster(2, 1, durability="sync") as cluster:
+    with standalone() as target, Cluster(2, 1) as cluster:
         ours, theirs = Side(cluster.nodes), Side([target])
         fill(ours, expires_fields=False)
         with Application(ours, expires_fields=False) as application:

@@ -1,6 +1,8 @@
-"""Keys are deleted by pattern on three shards of two nodes, with durability `async`. In each round
-their slots migrate, and the source, the target or the leader is killed meanwhile.
+"""Keys are deleted by pattern on three shards of two nodes. In each round their slots migrate, and
+the source, the target or the leader is killed meanwhile.
 """
+
+import pytest
 
 from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.migrations import MOVING_SLOTS, rounds
@@ -26,8 +28,9 @@ def count_present(cluster, name, count):
     return sum(client("EXISTS", *keys) for keys in keys_by_slot(name, count))
 
 
-def test_exactly_the_keys_that_match_are_deleted_and_counted(size):
-    with Cluster(replicas=1, durability="async") as cluster:
+@pytest.mark.parametrize("durability", ["sync", "async"])
+def test_exactly_the_keys_that_match_are_deleted_and_counted(durability, size):
+    with Cluster(replicas=1, durability=durability) as cluster:
         fill_slots(cluster, MOVING_SLOTS)
         for current in rounds(cluster, size(30, 1)):
             client = Client(cluster.nodes)

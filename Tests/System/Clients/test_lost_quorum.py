@@ -62,9 +62,11 @@ def application(cluster, path):
         time.sleep(2)
 
 
-@pytest.mark.parametrize("persistence", ["everysec", "none"])
-def test_one_request_serves_all_slots_after_the_loss_of_a_zone(persistence, tmp_path):
-    with ZonedCluster("ab", persistence=persistence, durability="sync") as cluster:
+@pytest.mark.parametrize("settings", [
+    {}, {"persistence": "everysec"}, {"persistence": "none", "durability": "sync"},
+], ids=["defaults", "everysec", "none"])
+def test_one_request_serves_all_slots_after_the_loss_of_a_zone(settings, tmp_path):
+    with ZonedCluster("ab", **settings) as cluster:
         zones = [voter.settings["zone"] for voter in cluster.voters()]
         with application(cluster, tmp_path / "ledger"):
             lost = cluster.lose([max("ab", key=zones.count)])

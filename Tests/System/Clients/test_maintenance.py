@@ -48,7 +48,8 @@ class RestartingCluster(ZonedCluster):
         """Each shard must keep the processes that its writes need."""
         end(nodes)
         counts = [sum(node.child is not None for node in group) for group in self.groups]
-        assert min(counts) >= (2 if self.durability == "sync" else 1), counts
+        has_floor_of_two = self.durability != "async" and self.replicas_per_shard >= 2
+        assert min(counts) >= (2 if has_floor_of_two else 1), counts
 
     def call(self, method, path, body=None):
         """Asks any node, and another one if that does not answer or says "try again"."""
@@ -174,7 +175,7 @@ class Script(Repeater):
                    f"the end of the maintenance of {self.owner}", 120, interval=0.2)
 
 
-@pytest.mark.parametrize("durability, replicas", [("sync", 2), ("async", 1)])
+@pytest.mark.parametrize("durability, replicas", [("sync", 2), ("sync", 1), ("async", 1)])
 def test_scripts_race_for_maintenances_and_kill_what_they_get(
         durability, replicas, served, size, pytestconfig):
     option, rounds = pytestconfig.option, size(10, 1)
@@ -237,7 +238,7 @@ def primaries_by_zone(cluster):
 
 def test_three_zones_restart_in_three_waves(served, pytestconfig, tmp_path):
     shards = 3 if pytestconfig.option.small else 8
-    cluster = RestartingCluster(shards=shards, replicas=2, durability="sync")
+    cluster = RestartingCluster(shards=shards, replicas=2)
     with cluster, Supervisor(cluster, tmp_path) as supervisor, served(cluster):
         began = time.monotonic()
         cluster.emberctl("rolling-restart", "--yes", "--exec",
@@ -331,7 +332,7 @@ def ansible_playbook():
 def test_the_ansible_playbook(ansible_playbook, served, tmp_path):
     """Each zone is a machine with two nodes. They have TLS, and the token is an operator's."""
     settings = with_token() | with_tls()
-    with (RestartingCluster(shards=2, replicas=2, durability="sync", **settings) as cluster,
+    with (RestartingCluster(shards=2, replicas=2, **settings) as cluster,
           Supervisor(cluster, tmp_path) as supervisor):
         machines = {zone: [node for node in cluster.nodes if zone_of(node) == zone]
                     for zone in ZONES}

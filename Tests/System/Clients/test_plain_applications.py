@@ -14,8 +14,8 @@ from Tests.System.Support.tools import Failure, prepared, redis_server, report, 
 HERE = pathlib.Path(__file__).parent
 RUBY_PACKAGES = "ruby", "sidekiq", "/usr/share/doc/ruby-activesupport", "/usr/share/doc/ruby-redis"
 SIDEKIQ_THREADS = 2
-# As deploy/docs/sentinel.md says, a crash of the primary may lose one job for each connection that
-# waits in BRPOP. RQ recovers such a job, and a handover loses none.
+# As deploy/docs/limitations.md says, a crash of the primary may lose one job for each connection
+# that waits in BRPOP. RQ recovers such a job, and a handover loses none.
 CRASH_LOSS_MAX = {"celery": 1, "rq": 0, "sidekiq": SIDEKIQ_THREADS}
 
 
@@ -95,8 +95,7 @@ def test_queues_live_through_failovers(applications_python, size, tmp_path):
     require(*RUBY_PACKAGES)
     # The retry settings that the manual recommends cover a failover at the default timings.
     with Cluster(shards=1, replicas=2, keyspace="databases", has_sentinels=True,
-                 durability="sync", timeouts=DEFAULT_TIMINGS) as cluster:
-        cluster.configure(sync_without_replicas="refuse")
+                 timeouts=DEFAULT_TIMINGS) as cluster:
         shard, = cluster.list("/v1/shards", "shards")
         queues = [Queue(name, database, applications_python, cluster, tmp_path)
                   for database, name in enumerate(("celery", "rq", "sidekiq"))]

@@ -23,7 +23,7 @@ NAME = "mymaster"
 
 
 def databases(**settings):
-    return Cluster(1, 2, keyspace="databases", has_sentinels=True, durability="sync", **settings)
+    return Cluster(1, 2, keyspace="databases", has_sentinels=True, **settings)
 
 
 def await_sentinels(cluster, **options):
@@ -58,7 +58,7 @@ def timed_cluster():
 def cluster_with_spare():
     """Its nodes are the primary, the replica and the spare. `key` has a value."""
     with Cluster(1, 1, ports=free_ports(3), keyspace="databases", has_sentinels=True,
-                 has_spec=True, durability="sync") as cluster:
+                 has_spec=True) as cluster:
         cluster.nodes[0].ask("SET", "key", "value")
         cluster.wait()
         yield cluster

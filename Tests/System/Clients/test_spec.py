@@ -125,7 +125,7 @@ def test_a_new_cluster_repairs_itself_at_the_defaults(kind):
 def test_a_node_that_is_lost_for_good_is_replaced_in_time(size, pytestconfig):
     rounds, count = size(20, 3), 5_000 if pytestconfig.option.small else 300_000
     failovers, overheads = collections.Counter(), []
-    with ZonedCluster(replicas=1, durability="sync", timeouts=DEFAULT_TIMINGS) as cluster:
+    with ZonedCluster(replicas=1, timeouts=DEFAULT_TIMINGS) as cluster:
         fill(cluster, count)
         cluster.specify()
         cluster.await_shape()
@@ -174,7 +174,7 @@ def test_a_node_that_is_back_within_the_wait_is_not_replaced():
 
 
 def test_a_node_that_is_back_after_its_removal_becomes_a_spare():
-    with ZonedCluster(replicas=1, durability="sync") as cluster:
+    with ZonedCluster(replicas=1) as cluster:
         fill(cluster, KEYS_PER_BATCH)
         cluster.specify()
         cluster.await_shape()
@@ -232,7 +232,7 @@ def assert_shape(cluster, shard_count, replicas):
 
 def test_one_request_grows_the_cluster_and_one_shrinks_it(size):
     count = size(300_000, 5_000)
-    with ZonedCluster(replicas=1, durability="sync") as cluster:
+    with ZonedCluster(replicas=1) as cluster:
         fill(cluster, count)
         cluster.add_spares(*ZONES * 3)
         for number, shape in enumerate(((5, 2), (3, 1))):
@@ -271,7 +271,7 @@ def test_advice_is_followed_only_when_the_plan_is_applied():
 
 
 def test_a_leaving_primary_is_emptied():
-    with ZonedCluster(replicas=1, durability="sync") as cluster:
+    with ZonedCluster(replicas=1) as cluster:
         fill(cluster, KEYS_PER_BATCH)
         cluster.specify()
         cluster.await_shape()

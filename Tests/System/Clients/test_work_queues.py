@@ -1,5 +1,5 @@
-"""Queues and locks on three shards of two nodes, with durability `sync`. In each round their slots
-migrate, and the source, the target or the leader is killed meanwhile.
+"""Queues and locks on three shards of two nodes. In each round their slots migrate, and the source,
+the target or the leader is killed meanwhile.
 
 A request without a reply may have been executed or not. So a job is sent once, and the checks ask
 only for what a reply has promised.
@@ -209,7 +209,7 @@ def wait_for_work(users):
 
 def endure(kinds, count):
     """Takes three of each kind through the rounds, and then checks them."""
-    with Cluster(replicas=1, durability="sync") as cluster:
+    with Cluster(replicas=1) as cluster:
         fill_slots(cluster, MOVING_SLOTS)
         users = [kind(cluster, tag) for tag in tags(MOVING_SLOTS)[::MOVING_SLOTS // 2 - 1]
                  for kind in kinds]
