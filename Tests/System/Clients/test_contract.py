@@ -62,10 +62,12 @@ def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig, 
     """Nodes try to reach the hosts that the requests make up. SUITE_OPTIONS go to `schemathesis
     run`, such as `--seed 7`. Each run gets a new cluster, because it may take that apart."""
     options = ["--phases", phases, *shlex.split(os.environ.get("SUITE_OPTIONS", ""))]
-    if pytestconfig.option.small:
-        options += ["--max-examples", 1, "--max-time", 5]
-    elif phases == "stateful":
-        options += ["--max-time", 90]
+    is_small = pytestconfig.option.small
+    if is_small:
+        options += ["--max-examples", 1]
+    # The time includes the loading of the contract, and a run passes if no time is left to test.
+    if phases == "stateful":
+        options += ["--max-time", 30 if is_small else 90]
     with Cluster(**with_token(), **with_tls(), **with_archive(tmp_path)) as cluster:
         node = cluster.nodes[0]
         if role == "admin":
