@@ -338,10 +338,12 @@ def test_a_cutover_does_not_close_the_slots_while_the_target_refuses_keys():
 
 def test_changes_that_have_left_the_backlog_are_found():
     with standalone(databases=8) as target, Cluster(
-            1, 2, keyspace="databases", replication_backlog_size="1mb") as cluster:
-        # The export runs on a replica, which is no longer needed for writes while it is frozen.
+            2, 1, keyspace="databases", replication_backlog_size="1mb") as cluster:
+        # The export runs on a spare. Writes would wait for a frozen replica for so long that the
+        # cluster takes it for dead, which ends its export.
         primary = cluster.primary_of("gone")
-        cluster.nodes.sort(key=lambda node: node is primary)
+        spare = next(node for node in cluster.list("/v1/nodes", "nodes") if node["role"] == "spare")
+        cluster.nodes.sort(key=lambda node: node.address != spare["address"])
 
         def write_unnoticed(*commands):
             with cluster.nodes[0].suspended(), primary.connect() as client:
@@ -352,7 +354,7 @@ def test_changes_that_have_left_the_backlog_are_found():
         wait_until(lambda: target.ask("EXISTS", "gone"), "the first key")
         write_unnoticed(("DEL", "gone"), ("SELECT", 3), ("SET", "new", 3))
         cut_over(cluster, job)
-        expect_equal(Side(cluster.nodes), Side([target]))
+        expect_equal(Side([primary]), Side([target]))
         cluster.emberctl("slots", "open", "--yes")
         job = begin(cluster, target, OVERRIDE)
         write_unnoticed(("SELECT", 9), ("SET", "far", 9))
