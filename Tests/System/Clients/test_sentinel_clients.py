@@ -165,6 +165,8 @@ def test_clients_leave_a_spare_that_a_maintenance_has_borrowed(commands, pytestc
             return [cluster.at(node["address"]) for node in cluster.list("/v1/nodes", "nodes")
                     if node["role"] == "replica"]
 
+        # With a floor of one, the shard needs no spare, because its primary may write alone.
+        cluster.configure(sync_without_replicas="refuse")
         cluster.await_health()
         replica, = replicas()
         with running(commands, cluster, replica) as drivers:
