@@ -45,15 +45,22 @@ import Testing
         #expect(try PassedRun(name, seed: 11).count(of: "plannerSteps") > 0)
     }
 
+    private final class FinalState: Checker {
+        var state: ClusterState?
+
+        func finished(in world: World) { state = world.reference?.state }
+    }
+
     @Test func `a primary that is cut off from both replicas is replaced`() throws {
         let seed: UInt64 = 98_200_005
         let plan = try #require(Scenario.named("cut-links")).plan(seed: seed)
         #expect(plan.schedule.text.contains(#/split n1 n4\n.* split n1 n7/#))
         let world = World(plan: plan, seed: seed)
-        world.checkers = [LastingFaultChecker()]
+        let end = FinalState()
+        world.checkers = [LastingFaultChecker(), end]
         world.runToEnd()
         #expect(world.violation == nil)
-        let state = try #require(world.reference?.state)
+        let state = try #require(end.state)
         #expect(state.failovers.count == 1)
         let cutOff = try #require(world.nodes[1].identity).node
         #expect(state.shards.allSatisfy { $0.primary != cutOff })
