@@ -127,7 +127,7 @@ extension ClusterState {
     /// For former primaries of the shard, the position beyond which they acknowledged no write.
     ///
     /// A failover that lost no acknowledged write proves that for the primary that it replaced.
-    /// That proof may be wrong while switches are not recorded, so those failovers do not count.
+    /// The list is empty if the log does not record switches, because the proof may then be wrong.
     package func acknowledgedEnds(in shard: ShardID) -> [StreamPosition] {
         guard recordsSwitches else { return [] }
         // Older records may have been dropped, and with them the failover that replaced a primary.
