@@ -20,7 +20,8 @@ package protocol ObjectStore: Sendable {
     /// - Throws: ``ArchiveError/exists(_:)`` if there is one of that name. It stays as it is.
     func create(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError)
 
-    /// Begins an object that comes in several parts. It may replace one of that name.
+    /// Begins an object that comes in several parts. If there is one of that name, the store
+    /// either replaces it, or ``ObjectUpload/finish()`` throws ``ArchiveError/exists(_:)``.
     func beginUpload(_ name: String) async throws(ArchiveError) -> any ObjectUpload
 
     /// Removes the objects. One that is missing is no error.

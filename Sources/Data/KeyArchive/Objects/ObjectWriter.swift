@@ -60,7 +60,7 @@ package final class ObjectWriter {
 
     /// Returns when the object is durable. After an error, call ``abort()``.
     ///
-    /// - Throws: ``ArchiveError/exists(_:)``, but only for an object of one part.
+    /// - Throws: ``ArchiveError/exists(_:)``. Some stores replace an object of several parts.
     package func finish() async throws(ArchiveError) {
         endFrame(isLast: true)
         try await upload()

@@ -63,6 +63,11 @@ final class S3Client: Sendable {
         return reply
     }
 
+    /// The error for a successful reply that lacks what S3 would send.
+    var foreignReply: ArchiveError {
+        .unavailable("\(address.base) did not return a valid S3 response; check --archive-endpoint")
+    }
+
     /// `CompleteMultipartUpload` sends its status before it knows the result.
     private static func hasSucceeded(_ request: S3Request, _ reply: HTTPReply) -> Bool {
         reply.isSuccess && (request.method != "POST" || reply.errorCode == nil)

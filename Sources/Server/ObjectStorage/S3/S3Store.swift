@@ -111,13 +111,7 @@ package final class S3Store: ObjectStore {
     }
 
     package func beginUpload(_ name: String) async throws(ArchiveError) -> any ObjectUpload {
-        let request = S3Request(
-            method: "POST", name: name, query: ["uploads": ""], headers: encryptionHeaders, body: []
-        )
-        guard let id = try await client.send(request).xml["UploadId"] else {
-            throw client.foreignReply
-        }
-        return Upload(of: name, id: id, by: client)
+        try await S3Upload(of: name, headers: encryptionHeaders, by: client)
     }
 
     package func remove(_ names: [String]) async throws(ArchiveError) {
@@ -189,58 +183,5 @@ package final class S3Store: ObjectStore {
             request.query["continuation-token"] = token
         }
         throw client.foreignReply
-    }
-}
-
-extension S3Client {
-    fileprivate var foreignReply: ArchiveError {
-        .unavailable("\(address.base) did not return a valid S3 response; check --archive-endpoint")
-    }
-}
-
-/// A multipart upload.
-private final class Upload: ObjectUpload {
-    private let name: String
-    private let id: String
-    private let client: S3Client
-    /// The `ETag` of each part.
-    private var tags: [String] = []
-
-    init(of name: String, id: String, by client: S3Client) {
-        self.name = name
-        self.id = id
-        self.client = client
-    }
-
-    func append(_ part: [UInt8]) async throws(ArchiveError) {
-        let query = ["partNumber": "\(tags.count + 1)", "uploadId": id]
-        let request = S3Request(method: "PUT", name: name, query: query, body: part)
-        guard let tag = try await client.send(request).headers["etag"],
-            !tag.contains(where: "<&".contains)
-        else { throw client.foreignReply }
-        tags.append(tag)
-    }
-
-    func finish() async throws(ArchiveError) {
-        if tags.isEmpty { try await append([]) }
-        let parts = zip(1..., tags).map {
-            "<Part><PartNumber>\($0)</PartNumber><ETag>\($1)</ETag></Part>"
-        }
-        let document = "<CompleteMultipartUpload>\(parts.joined())</CompleteMultipartUpload>"
-        // Some servers copy the parts before they answer.
-        let request = S3Request(
-            method: "POST", name: name, query: ["uploadId": id],
-            headers: ["Content-Type": "application/xml"], body: Array(document.utf8),
-            extraTime: .seconds(tags.count))
-        let xml = try await client.send(request).xml
-        guard !xml.elements("CompleteMultipartUploadResult").isEmpty else {
-            throw client.foreignReply
-        }
-    }
-
-    func abort() async {
-        let request = S3Request(method: "DELETE", name: name, query: ["uploadId": id])
-        // In a task of its own, because the caller's may be cancelled.
-        await Task { [client] in _ = try? await client.send(request) }.value
     }
 }
