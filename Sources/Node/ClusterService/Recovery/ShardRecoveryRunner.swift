@@ -31,11 +31,11 @@ package struct ShardRecoveryRunner: Sendable {
 
     private func advance(_ job: Job, in state: ClusterState) async throws(ClusterError) {
         switch state.nextAction(ofRecovery: job, at: service.wallMilliseconds()) {
-        case .wait: return
+        case .wait: break
         case .changeMember(let change):
             let step = service.makeJob(
                 .membership(change), createdBy: Job.Creator.shardRecovery(job.id).text)
-            guard await attempt(.createJob(step)) else { return }
+            guard await attempt(.createJob(step), for: job) else { return }
         case .assign:
             // Check that the archive can restore the slots before reassigning them. Afterwards, the
             // keys on the lost nodes are outdated, even if those nodes come back.
@@ -53,7 +53,7 @@ package struct ShardRecoveryRunner: Sendable {
             request.onConflict = part.replacesKeys ? .replace : .keep
             let step = service.makeJob(job.kind, createdBy: "")
             let kind = ShardRecoveryStep.Kind.restore(request, as: step.id, at: step.createdAt)
-            guard await attempt(.steerShardRecovery(job.id, kind)) else { return }
+            guard await attempt(.steerShardRecovery(job.id, kind), for: job) else { return }
         case .end(let status):
             try await service.commit(.endJob(job.id, status, at: service.wallMilliseconds()))
         }
@@ -62,11 +62,14 @@ package struct ShardRecoveryRunner: Sendable {
 
     /// Commits a step of a recovery, and returns whether that has succeeded. A concurrent change
     /// may cause a refusal, which does not end the recovery, because the next round chooses its
-    /// step anew.
-    private func attempt(_ command: ClusterCommand) async -> Bool {
-        if (try? await service.commit(command)) != nil { return true }
-        await service.control.sleep(for: service.archiveSettings.interval / 4)
-        return false
+    /// step anew. The refusal is the job's blocker until then.
+    private func attempt(_ command: ClusterCommand, for job: Job) async -> Bool {
+        do throws(ClusterError) { try await service.commit(command) } catch {
+            await block(job, by: error)
+            await service.control.sleep(for: service.archiveSettings.interval / 4)
+            return false
+        }
+        return true
     }
 
     /// Records the error of a step. A permanent error fails the job. After a temporary one, such as
@@ -77,10 +80,16 @@ package struct ShardRecoveryRunner: Sendable {
         if !error.isRetryable {
             _ = try? await service.commit(
                 .endJob(job.id, .failed(error), at: service.wallMilliseconds()))
-        } else if case .notReady = error, job.blockers.isEmpty {
-            let blocker = JobBlocker(address: service.view.selfAddress.resp, reason: error)
-            _ = try? await service.commit(.blockJob(job.id, [blocker]))
+        } else {
+            await block(job, by: error)
         }
+    }
+
+    /// Shows why the job waits. A failed commit is repeated when the next round meets the error.
+    private func block(_ job: Job, by error: ClusterError) async {
+        guard job.blockers.first?.reason != error else { return }
+        let blocker = JobBlocker(address: service.view.selfAddress.resp, reason: error)
+        _ = try? await service.commit(.blockJob(job.id, [blocker]))
     }
 
     /// The points in time to which a lost shard's slots are restored. It throws if damage to the
