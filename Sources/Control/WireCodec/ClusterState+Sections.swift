@@ -39,6 +39,7 @@
 //   32 planner    planner memory; missing when it is empty
 //   33 key origins missing before the first key
 //   36 losses     missing until `sync_without_replicas` has been `auto`
+//   37 emptied slots list; missing when there are none
 //   40 closures   list; missing when no slot is closed
 //   47 timeline    missing before the first recovery of a quorum
 //   48 copies     list, for imports and exports; missing when there are none
@@ -70,6 +71,7 @@ private enum Section {
     static let planner: UInt8 = 32
     static let keyOrigins: UInt8 = 33
     static let losses: UInt8 = 36
+    static let emptiedSlots: UInt8 = 37
     static let timeline: UInt8 = 47
     static let closures: UInt8 = 40
 }
@@ -163,6 +165,7 @@ extension ClusterState {
         if automation.losses != LossRecords() {
             sections.add(Section.losses) { $0.value(automation.losses) }
         }
+        sections.add(Section.emptiedSlots, table: emptiedSlots)
         sections.add(Section.closures, table: closures)
         if timeline != .original { sections.add(Section.timeline) { $0.value(timeline) } }
         jobRecords.addSections(to: &sections)
@@ -327,23 +330,21 @@ extension WireReader {
                     "estimates", limit: ClusterState.failoverLimit)
             case Section.openSlots:
                 state.openSlots = try tableSection("open slots", limit: HashSlot.count)
-            case Section.access:
-                state.access = try record("access")
-            case Section.audit:
-                state.audit = try record("audit")
+            case Section.access: state.access = try record("access")
+            case Section.audit: state.audit = try record("audit")
             case Section.receipts:
                 state.receipts = try tableSection("receipts", limit: ClusterState.receiptLimit)
-            case Section.functions:
-                state.functions = try record("functions")
-            case Section.formation:
-                state.formation = try record("formation")
-            case Section.archive:
-                state.archive = try record("archive")
+            case Section.functions: state.functions = try record("functions")
+            case Section.formation: state.formation = try record("formation")
+            case Section.archive: state.archive = try record("archive")
             case Section.planner:
                 state.automation.memory = try record("planner memory")
             case Section.keyOrigins:
                 state.automation.keyOrigins = try record("key origins")
             case Section.losses: state.automation.losses = try record("loss records")
+            case Section.emptiedSlots:
+                state.automation.emptiedSlots = try tableSection(
+                    "emptied slots", limit: EmptiedSlots.countLimit)
             case Section.closures:
                 state.closures = try tableSection("closures", limit: HashSlot.count)
             case Section.timeline:

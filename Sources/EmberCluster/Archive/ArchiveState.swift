@@ -28,6 +28,9 @@ package struct ArchiveState: Hashable, Sendable {
     /// The subjects of the findings about lost keys that an admin has dismissed. Oldest first.
     package var dismissed: [String] = []
 
+    /// In ``writers``, this stands for all leaders of the side that a quorum recovery has
+    /// abandoned. Their ids are unknown, because their claims may be among the lost entries.
+    static let abandonedWriters = UInt64.max
     /// The maximum length of ``writers``: this many leaders in a row may fail to record a manifest.
     package static let writerLimit = 16
     /// The maximum length of ``pending``, which grows in every snapshot while the archive's storage
@@ -44,6 +47,9 @@ package struct ArchiveState: Hashable, Sendable {
     /// Whether the archive is on, that is, whether a leader with an archive location has claimed
     /// it.
     package var isOn: Bool { !writers.isEmpty }
+
+    /// Whether the cluster has recovered its quorum, and has not recorded a manifest since.
+    package var awaitsTakeover: Bool { writers.first == Self.abandonedWriters }
 
     /// Whether a node has been unable to use the archive's bucket or directory for some seconds,
     /// for example because it is full.
@@ -205,6 +211,8 @@ public struct ArchiveChange: Hashable, Sendable {
         case reset
         /// Ends the finding about this subject.
         case dismiss(subject: String)
+        /// Records which slots of a loss still await a restore.
+        case recordEmptied(EmptiedSlots)
     }
 
     package let step: Step
@@ -227,7 +235,12 @@ public struct ArchiveChange: Hashable, Sendable {
         case .deleteSchedule: "delete_backup_schedule"
         case .reset: "reset_archive"
         case .dismiss: "dismiss_finding"
+        case .recordEmptied: "record_emptied_slots"
         }
+    }
+
+    var level: FeatureLevel {
+        if case .recordEmptied = step { .eighth } else { .seventh }
     }
 }
 

@@ -34,6 +34,7 @@ extension ClusterState {
             guard !archive.dismissed.contains(subject) else { return .unchanged }
             archive.dismissed =
                 archive.dismissed.suffix(ArchiveState.dismissedLimit - 1) + [subject]
+        case .recordEmptied(let loss): return put(loss)
         case .reset:
             archive.writers = []
             archive.adoptsLocation = true
@@ -48,7 +49,7 @@ extension ClusterState {
 
     private func refusal(of step: ArchiveChange.Step) -> ClusterError? {
         switch step {
-        case .claim, .report, .deleteSchedule, .reset, .dismiss: return nil
+        case .claim, .report, .deleteSchedule, .reset, .dismiss, .recordEmptied: return nil
         case .record(let summary, _, let writer):
             let isNext =
                 archive.writers.last == writer && summary.manifest > archive.summary.manifest
@@ -89,6 +90,19 @@ extension ClusterState {
         // written the manifest that is in the archive now.
         if archive.writers.count >= ArchiveState.writerLimit { archive.writers.remove(at: 1) }
         archive.writers.append(writer)
+    }
+
+    /// Prepares the archive for the survivors of a quorum recovery. Their leader takes it over, and
+    /// begins after a gap, because lost entries may have moved slots.
+    ///
+    /// An archive that had diverged before is not this cluster's to take. It still needs a reset.
+    mutating func abandonArchiveWriters(_ index: Revision) {
+        guard archive.isOn, archive.trouble?.kind != .diverged else {
+            archive.writers = []
+            return
+        }
+        archive.writers = [ArchiveState.abandonedWriters]
+        noteResumption(index)
     }
 
     // MARK: Tenures

@@ -7,6 +7,7 @@ extension ClusterCommand {
         case .configure(let change): change.level
         case .createJob(let job): job.kind.request.level
         case .updateJob(_, let update): update.content.level
+        case .changeArchive(let change): change.level
         case .automate(.reportUncleanRestart), .automate(.confirmSwitch): .eighth
         // These two entries set the level, so a log must accept them before it has that level.
         case .found, .raiseLevel: .oldest
@@ -15,7 +16,7 @@ extension ClusterCommand {
             .readmitNode, .admitProcess, .admitNode, .cancelJoin, .arriveNode, .blockJob,
             .replicate, .setInSync, .failOver, .describeNode, .automate, .pauseSlots, .moveSlots,
             .resumeSlots, .openSlot, .closeSlot, .changeAccess, .changeFunctions, .audit,
-            .announceTLS, .formation, .expireLeases, .rejoinNode, .changeClosure, .changeArchive:
+            .announceTLS, .formation, .expireLeases, .rejoinNode, .changeClosure:
             .seventh
         case .once, .guarded, .requested: preconditionFailure("\(name) is no action")
         }

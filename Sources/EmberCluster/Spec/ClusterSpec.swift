@@ -159,6 +159,7 @@ public struct AutomationState: Hashable, Sendable {
     package var archive = ArchiveState()
     package var keyOrigins = KeyOrigins()
     package var losses = LossRecords()
+    package var emptiedSlots = OrderedTable<EmptiedSlots>()
     /// The storage of ``ClusterState/timeline``, which changes when a lost quorum is recovered.
     var timeline = Timeline.original
     /// The storage of ``ClusterState/closures``: the slots that operations have closed to clients.

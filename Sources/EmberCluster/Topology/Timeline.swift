@@ -66,8 +66,7 @@ extension ClusterState {
         revision = index
         // Lost entries may have taken a replica out of an in-sync set.
         resetSwitches(at: index)
-        // Lost entries may have moved slots. So the archive begins anew, after a gap.
-        archive.writers = []
+        abandonArchiveWriters(index)
         // Lost entries may also have raised the lease, which a primary that is cut off would still
         // hold.
         let longest = max(settings.leaseLengthMax, settings.longestLease ?? .zero)

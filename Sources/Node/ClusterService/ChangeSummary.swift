@@ -94,6 +94,7 @@ extension ChangeSummary {
             self.init(name, of: "schedule:\(schedule.id)", fields)
         case .deleteSchedule(let schedule): self.init(name, of: "schedule:\(schedule)")
         case .dismiss(let subject): self.init(name, of: subject)
+        case .recordEmptied(let loss): self.init(name, of: loss.subject, "\(loss.slots)")
         case .request(.tenures), .request(.restart), .claim, .record, .revise, .report, .reset:
             self.init(name, of: cluster)
         }

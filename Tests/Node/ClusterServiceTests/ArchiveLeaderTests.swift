@@ -81,6 +81,75 @@ private struct SilentStream: PrimaryStream {
         #expect(archive.summary.manifest == 2)
     }
 
+    /// The log of this cluster's survivors, who recover the quorum at this index.
+    private func survivors(at index: Revision) -> ScriptedControl {
+        var copy = ViewDraft.one
+        control.publish { copy = $0 }
+        copy.state.assumeLostEntries(before: index)
+        copy.applied = index
+        return ScriptedControl(copy)
+    }
+
+    /// Lets the side that a recovery abandons write the manifests 2 and 3.
+    private func writeAbandonedManifests() async throws {
+        for number: UInt64 in 2...3 {
+            control.publish(Self.addRequest)
+            try await lead(control) { $0.summary.manifest == number }
+        }
+    }
+
+    @Test func `a quorum recovery takes the archive from the abandoned side`() async throws {
+        let recovered = survivors(at: 1_000)
+        try await writeAbandonedManifests()
+        try await lead(recovered) { $0.summary.manifest == 4 }
+        let log = recovered.published.view.state.archive
+        #expect(log.trouble == nil && !log.awaitsTakeover && log.summary.closingManifest == 4)
+
+        control.publish(Self.addRequest)
+        try await lead(control) { $0.trouble?.kind == .diverged }
+        #expect(manifests == [1, 2, 3, 4].map(names.manifest))
+        recovered.publish(Self.addRequest)
+        try await lead(recovered) { $0.summary.manifest == 5 }
+    }
+
+    @Test func `a takeover whose reply was lost is recorded`() async throws {
+        let recovered = survivors(at: 1_000)
+        try await writeAbandonedManifests()
+        store.fail { $0.kind == .create ? .lostReply : nil }
+        try await lead(recovered) { $0.summary.manifest > 1 || $0.trouble?.kind == .diverged }
+        #expect(recovered.published.view.state.archive.summary.manifest == 4)
+    }
+
+    @Test func `a takeover fails the backup that was running`() async throws {
+        let recovered = survivors(at: 1_000)
+        try await writeAbandonedManifests()
+        let id = JobID(high: 0x7001, low: 1 << 63)
+        let kind = Job.Kind.archive(ArchiveRequest(.backup(BackupRequest())))
+        let job = Job(id: id, kind: kind, createdAt: 1, createdBy: "test")
+        recovered.publish { $0.apply(.createJob(job)) }
+        try await lead(recovered) { $0.summary.manifest == 4 }
+        let status = try #require(recovered.published.view.state.jobs[id]?.status)
+        #expect(status.isEnded && status != .succeeded)
+    }
+
+    @Test func `an earlier recovery never takes the archive from a later one`() async throws {
+        let earlier = survivors(at: 1_000)
+        try await lead(survivors(at: 2_000)) { $0.summary.manifest == 2 }
+        try await lead(earlier) { $0.trouble?.kind == .diverged }
+        #expect(manifests == [1, 2].map(names.manifest))
+    }
+
+    @Test func `a recovery does not take an emptied location`() async throws {
+        try store.remove(manifests)
+        try await lead(survivors(at: 1_000)) { $0.trouble?.kind == .diverged }
+        #expect(manifests.isEmpty)
+    }
+
+    @Test func `a recovery does not take an archive that had diverged`() async throws {
+        control.publish { $0.apply(.archive(.report(ArchiveTrouble(.diverged, "a clone")))) }
+        #expect(!survivors(at: 1_000).published.view.state.archive.awaitsTakeover)
+    }
+
     @Test func `a deposed leader records nothing, and its successor goes on`() async throws {
         let control = control
         let second = names.manifest(2)

@@ -276,6 +276,20 @@ extension FurtherFlushes: WireCodable {
     }
 }
 
+extension EmptiedSlots: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.uint64(id)
+        writer.value(slots)
+        writer.signedVarint(time)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            id: try reader.uint64("id"), slots: try reader.value(),
+            at: try reader.signedVarint("time"))
+    }
+}
+
 extension ArchiveChange: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch step {
@@ -302,6 +316,7 @@ extension ArchiveChange: WireCodable {
         case .revise(let summary, let number):
             writer.kind(8, summary)
             writer.uint64(number)
+        case .recordEmptied(let loss): writer.kind(9, loss)
         }
     }
 
@@ -323,6 +338,7 @@ extension ArchiveChange: WireCodable {
             self.init(
                 .dismiss(subject: try reader.text("subject", limit: AuditRecord.textByteLimit)))
         case 8: self.init(.revise(try reader.value(), by: try reader.uint64("writer")))
+        case 9: self.init(.recordEmptied(try reader.value()))
         case let kind: throw reader.error("archive change", .unknownKind(UInt64(kind)))
         }
     }

@@ -35,7 +35,8 @@ private struct ManifestWriter {
 /// 1) A leader commits a random number, and is the *writer* until another one does that.
 /// 2) It compares the location's last manifest with the log. The location may be one manifest
 ///    ahead, if a former writer stopped before recording it. Any other difference means that the
-///    archive has diverged, for example because a clone of the cluster writes to it.
+///    archive has diverged, for example because a clone of the cluster writes to it. The
+///    exception is the takeover after a quorum recovery (`ArchiveLeader+Takeover.swift`).
 /// 3) It creates the next manifest only if there is none of that number, and then records it.
 struct ArchiveLeader {
     let service: ClusterService
@@ -56,10 +57,11 @@ struct ArchiveLeader {
             var trouble: ArchiveTrouble?
             do throws(ArchiveError) {
                 await advanceRestores(in: view)
+                await service.updateEmptiedSlots()
                 trouble = try await lead(as: &writer)
             } catch {
                 writer.catalog = nil
-                if case .interrupted = error {
+                if isRetriedAtOnce(after: error) {
                     await service.control.sleep(for: interval / 10)
                     continue
                 }
@@ -146,7 +148,9 @@ struct ArchiveLeader {
                 try await service.end(job, .succeeded)
             }
         }
-        let (runs, trouble) = await surveyRuns()
+        // An adopted catalog lists no existing run. Waiting for lost primaries would only give the
+        // other writer time to take the manifest's number.
+        let (runs, trouble) = writer.isAdopted ? ([], nil) : await surveyRuns()
         // Note which jobs are done before the manifest is written. A verification that finishes
         // during the write is not in that manifest, and must wait for the next one.
         let finished = Set(
@@ -185,9 +189,10 @@ struct ArchiveLeader {
         if writer.isAdopted {
             catalog.adopt(after: known.manifest, at: service.wallMilliseconds())
             try await archive.location.relistBackups(in: &catalog)
-        } else if catalog.number == known.manifest + 1,
-            state.archive.writers.contains(catalog.writer)
-        {
+        } else if state.mayTakeOver(catalog) {
+            try await takeOver(&catalog, in: state)
+            writer.isAdopted = true
+        } else if state.hasWrittenUnrecorded(catalog) {
             writer.writtenAt = service.now()
             try await record(catalog, in: archive, as: writer)
         } else if catalog.number != known.manifest || catalog.writer != known.writer {
@@ -202,14 +207,7 @@ struct ArchiveLeader {
                     Raft leader
                     """)
             }
-            let cause =
-                catalog.number < known.manifest
-                ? "the archive location was changed or emptied"
-                : "a copy of this cluster is writing to the same location"
-            return ArchiveTrouble(
-                .diverged,
-                "the latest manifest in the archive is not the one that this cluster last wrote "
-                    + "(number \(known.manifest)); \(cause)")
+            return ArchiveTrouble(divergenceOf: catalog, from: known)
         }
         writer.catalog = catalog
         writer.passedAt = writer.writtenAt

@@ -293,7 +293,7 @@ extension ArchiveState {
     /// Whether the archive has finished starting up: it is on, and a leader has either written a
     /// manifest or reported why it cannot.
     fileprivate var isOpened: Bool {
-        isOn && (summary.manifest > 0 && !adoptsLocation || trouble != nil)
+        isOn && (summary.manifest > 0 && !adoptsLocation && !awaitsTakeover || trouble != nil)
     }
 
     /// The error for requests that need a new manifest; nil unless the archive has diverged, which

@@ -1,34 +1,16 @@
 // Findings about lost keys in a cluster that otherwise appears healthy. This happens when an
 // operator gives the slots of a lost shard to another shard, when a primary comes back without its
-// data, and when a restore has not finished. Reassigned slots are recorded in the audit log, so
-// that their restore is not forgotten.
+// data, and when a restore has not finished.
 
 import EmberCluster
-
-extension ChangeSummary {
-    fileprivate static let emptiedSlots = "empty_slots"
-
-    /// Creates the audit summary for slots that were assigned to a new shard without their keys.
-    init(emptying slots: SlotSet, of cluster: ClusterID) {
-        self.init(Self.emptiedSlots, of: "cluster:\(cluster)", "\(slots)")
-    }
-}
 
 extension FindingRules {
     var slotsEmptied: [Finding] {
         guard state.archive.isOn else { return [] }
-        let prefix = ChangeSummary.emptiedSlots + " "
-        let since = wallTime - Self.lossMemory
-        let records = state.audit.changes.filter { $0.time > since && $0.detail.hasPrefix(prefix) }
-        return records.compactMap { record in
-            let ranges = record.detail.dropFirst(prefix.count)
-            let slots = SlotSet(ranges.split(separator: " ").compactMap { SlotRange($0) })
-            guard !slots.subtracting(state.slotsRestored(afterLossAt: record.time)).isEmpty else {
-                return nil
-            }
-            return Finding(
-                .slotsEmptied, of: "loss:\(record.id)", since: record.time,
-                "slots \(ranges) were reassigned to another shard without their keys",
+        return state.unrestoredLosses(at: wallTime).filter { !$0.slots.isEmpty }.map { loss in
+            Finding(
+                .slotsEmptied, of: loss.subject, since: loss.time,
+                "slots \(loss.slots) were reassigned to another shard without their keys",
                 remedy: """
                     to recover the keys, restore these slots to the last restorable time before \
                     they were reassigned, with on_conflict set to keep; to accept the loss, \
