@@ -18,13 +18,19 @@ package struct LocationOptions: Sendable {
         case kms = "aws:kms"
     }
 
-    /// The URL of the S3 server; nil for the variables of AWS, and then for AWS itself.
+    /// Requests use no proxy. These variables are read only to say so when a connection fails.
+    static let proxyVariables = [
+        "https_proxy", "HTTPS_PROXY", "http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY",
+    ]
+
+    /// The URL of the S3 server; nil for the settings of AWS, and then for AWS itself.
     package var endpoint: String?
     /// Nil for the variables and files of AWS, and then for `us-east-1`.
     package var region: String?
-    /// Nil for `auto`.
+    /// Nil for the AWS profile, and then for `auto`.
     package var addressing: Addressing?
-    /// A PEM file with the authorities of the server; nil for those of the system.
+    /// A PEM file with the authorities of the server; nil for the CA bundle in the settings of
+    /// AWS, and then for those of the system.
     package var caFile: String?
     /// The file of ``ArchiveKeys``; nil if objects are not encrypted.
     package var keyFile: String?
@@ -32,7 +38,7 @@ package struct LocationOptions: Sendable {
     package var serverSideEncryption: ServerSideEncryption?
     /// The id or ARN of the key for ``ServerSideEncryption/kms``; nil for the server's own key.
     package var kmsKeyID: String?
-    /// The variables of the process, of which those of AWS count.
+    /// The variables of the process, of which only some count: see ``reads(variable:)``.
     package var environment: [String: String] = [:]
 
     package init(
@@ -44,6 +50,11 @@ package struct LocationOptions: Sendable {
         self.addressing = addressing
         self.caFile = caFile
         self.keyFile = keyFile
+    }
+
+    /// Whether ``environment`` needs this variable.
+    package static func reads(variable name: String) -> Bool {
+        name.hasPrefix("AWS_") || name == "HOME" || proxyVariables.contains(name)
     }
 
     /// The headers of a request that begins an object. S3 refuses them on reads and on parts.

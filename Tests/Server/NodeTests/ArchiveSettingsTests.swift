@@ -45,10 +45,11 @@ import Testing
         #expect(directory.settings.archive.settings.reader.scratchByteLimit == 128 << 20)
         let bucket = read(
             "--archive-url s3://b/p --archive-endpoint http://127.0.0.1:1",
-            environment: ["AWS_SECRET_ACCESS_KEY=a=b", "OTHER=1"])
+            environment: ["AWS_SECRET_ACCESS_KEY=a=b", "OTHER=1", "https_proxy=p"])
         #expect(bucket.problems == [])
         #expect(bucket.settings.archive.location?.store is S3Store)
-        #expect(bucket.settings.archive.options.environment == ["AWS_SECRET_ACCESS_KEY": "a=b"])
+        let passed = ["AWS_SECRET_ACCESS_KEY": "a=b", "https_proxy": "p"]
+        #expect(bucket.settings.archive.options.environment == passed)
     }
 
     @Test(arguments: [

@@ -1,9 +1,10 @@
 import HostSystem
 import KeyArchive
-import ObjectStorage
 import Synchronization
 import TestKit
 import Testing
+
+@testable import ObjectStorage
 
 @Suite struct BucketCredentialTests {
     enum Source: CaseIterable { case webIdentity, container, machine }
@@ -110,6 +111,7 @@ import Testing
                     + "# aws_access_key_id = old\naws_secret_access_key = a=b\n")
         }
         let store = try bucket.store([
+            "AWS_EC2_METADATA_DISABLED": "true",
             "AWS_PROFILE": "own", "AWS_SHARED_CREDENTIALS_FILE": try write("first"),
             "AWS_CONFIG_FILE": try directory.file("config", "[profile own]\nregion = moon-1"),
         ])
@@ -120,17 +122,76 @@ import Testing
         #expect(bucket.requests.last?.headers["authorization"]?.contains("/moon-1/") == true)
     }
 
+    @Test func `a metadata service that connects and stays silent suggests the hop limit`()
+        async throws
+    {
+        let bucket = try FakeServer { _, _ in .http(206) }
+        let silent = try FakeServer { _, _ in .silence }
+        let distant = try bucket.store(environment(of: .machine, at: silent.url))
+        let text = try await unavailability { try await distant.whole("a") }
+        #expect(text.contains("hop limit") && !text.contains("IAM role"))
+        #expect(silent.requests.map(\.method) == ["PUT"])
+
+        let empty = try FakeServer { request, _ in .http(request.method == "PUT" ? 200 : 404, "t") }
+        let roleless = try bucket.store(environment(of: .machine, at: empty.url))
+        #expect(try await unavailability { try await roleless.whole("a") }.contains("IAM role"))
+        #expect(empty.requests.count == 2)
+    }
+
+    @Test func `credentials of a profile go to no server but that of the profile`() async throws {
+        let first = try FakeServer { _, _ in .http(206) }
+        let second = try FakeServer { _, _ in .http(206) }
+        func write(_ id: String, _ server: FakeServer) throws -> String {
+            try directory.file(
+                "config",
+                "[default]\nendpoint_url = \(server.url)\naws_access_key_id = \(id)\n"
+                    + "aws_secret_access_key = s\n")
+        }
+        var options = LocationOptions()
+        options.environment = [
+            "AWS_CONFIG_FILE": try write("first", first), "AWS_EC2_METADATA_DISABLED": "true",
+        ]
+        // With any other address, the requests below would leave this machine.
+        try #require(BucketAddress("s3://bucket", options: options).base == "\(first.url)/bucket")
+        let used = try S3Store(url: "s3://bucket", options: options)
+        let unused = try S3Store(url: "s3://bucket", options: options)
+        _ = try await used.whole("a")
+        _ = try write("second", second)
+        _ = try await used.whole("a")
+        let text = try await unavailability { try await unused.whole("a") }
+        #expect(text.contains("now leads to \(second.url)"))
+        #expect(first.requests.map(\.keyID) == ["first", "first"])
+        #expect(second.requests.isEmpty)
+    }
+
+    @Test(arguments: [true, false])
+    func `a failed connection says that a proxy was not used`(hasProxy: Bool) async throws {
+        let server = try FakeServer { _, _ in .lost }
+        let proxy = try FakeServer { _, _ in .http(206) }
+        let keys = ["AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "hidden"]
+        for var variables in [keys, try environment(of: .webIdentity, at: server.url)] {
+            variables["HTTP_PROXY"] = hasProxy ? proxy.url : ""
+            let store = try server.store(variables)
+            let text = try await unavailability { try await store.whole("a") }
+            #expect(text.contains("the proxy in HTTP_PROXY was not used") == hasProxy)
+        }
+        #expect(proxy.requests.isEmpty)
+    }
+
     @Test(arguments: [
         (["AWS_EC2_METADATA_DISABLED": "true"], "set AWS_ACCESS_KEY_ID"),
         (["AWS_ACCESS_KEY_ID": "id"], "requires AWS_SECRET_ACCESS_KEY"),
         (["AWS_PROFILE": "lost"], "profile 'lost' not found"),
+        (["AWS_DEFAULT_PROFILE": "lost"], "check AWS_DEFAULT_PROFILE"),
+        (["AWS_CONFIG_FILE": "$HOME/config"], "AWS_CONFIG_FILE must be a path without variables"),
         (["AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://127.0.0.1.example/"], "use https"),
     ])
     func `without credentials nothing is sent`(
         environment: [String: String], advice: String
     ) async throws {
         let bucket = try FakeServer { _, _ in .http(206) }
-        let store = try bucket.store(environment)
+        let store = try bucket.store(
+            environment.merging(["AWS_EC2_METADATA_DISABLED": "true"]) { $1 })
         #expect(try await unavailability { try await store.whole("a") }.contains(advice))
         #expect(bucket.requests.isEmpty)
     }

@@ -15,32 +15,24 @@ struct AWSEnvironment: Sendable {
         variables[name].map(\.trimmed).flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    /// The server of a service such as `S3`, if a variable names one.
-    func endpoint(of service: String) throws(ArchiveError) -> ServerURL? {
-        let own = "AWS_ENDPOINT_URL_\(service)"
-        return try url(self[own] == nil ? "AWS_ENDPOINT_URL" : own)
+    /// The end of an error about a connection. It is empty unless a variable names a proxy. The
+    /// value is not shown, because it may have a password.
+    var proxyNote: String {
+        let name = LocationOptions.proxyVariables.first { self[$0] != nil }
+        return name.map { "; the proxy in \($0) was not used, so allow direct connections" } ?? ""
     }
 
-    func url(_ name: String) throws(ArchiveError) -> ServerURL? {
-        guard let text = self[name] else { return nil }
-        guard let url = ServerURL(text) else {
-            throw .refused("\(name) must be a URL such as https://HOST:PORT")
+    /// The chosen profile, as the files have it now.
+    func profile() throws(ArchiveError) -> AWSProfile {
+        let variable = self["AWS_PROFILE"] == nil ? "AWS_DEFAULT_PROFILE" : "AWS_PROFILE"
+        let name = self[variable] ?? "default"
+        let profile = AWSProfile(
+            name, config: try sharedFile("AWS_CONFIG_FILE", or: "config"),
+            credentials: try sharedFile("AWS_SHARED_CREDENTIALS_FILE", or: "credentials"))
+        guard profile != nil || name == "default" else {
+            throw .unavailable("AWS profile '\(name)' not found; check \(variable)")
         }
-        return url
-    }
-
-    /// The settings of the chosen profile, as the files have them now.
-    func profile() throws(ArchiveError) -> [String: String] {
-        let name = self["AWS_PROFILE"] ?? "default"
-        let config = Self.section(
-            ["profile \(name)"] + (name == "default" ? [name] : []),
-            of: try sharedFile("AWS_CONFIG_FILE", or: "config"))
-        let credentials = Self.section(
-            [name], of: try sharedFile("AWS_SHARED_CREDENTIALS_FILE", or: "credentials"))
-        if name != "default", config.isEmpty, credentials.isEmpty {
-            throw .unavailable("AWS profile '\(name)' not found; check AWS_PROFILE")
-        }
-        return config.merging(credentials) { $1 }
+        return profile ?? AWSProfile()
     }
 
     /// The text of a file of credentials. Its mode is decided by the platform that writes it.
@@ -50,26 +42,17 @@ struct AWSEnvironment: Sendable {
         }
     }
 
-    private func sharedFile(_ variable: String, or name: String) throws(ArchiveError) -> String {
-        guard let file = self[variable] ?? self["HOME"].map({ "\($0)/.aws/\(name)" }),
-            file != "/dev/null", access(file, F_OK) == 0
-        else { return "" }
-        return try Self.read(file)
-    }
-
-    private static func section(_ titles: [String], of text: String) -> [String: String] {
-        var values: [String: String] = [:]
-        var isInside = false
-        for line in text.split(whereSeparator: \.isNewline).map(\.trimmed) {
-            if line.first == "[" {
-                isInside = titles.contains(line.dropFirst().prefix { $0 != "]" }.trimmed)
-            } else if isInside, case let pair = line.split(separator: "=", maxSplits: 1),
-                pair.count == 2
-            {
-                // A comment has a name that nobody asks for.
-                values[pair[0].trimmed.lowercased()] = pair[1].trimmed
-            }
+    /// A file that does not exist has no sections.
+    private func sharedFile(_ variable: String, or name: String) throws(ArchiveError) -> AWSFile {
+        var path = self[variable] ?? "~/.aws/\(name)"
+        if path.hasPrefix("~/"), let home = self["HOME"] { path = home + path.dropFirst() }
+        if path != "/dev/null", access(path, F_OK) == 0 {
+            return try AWSFile(Self.read(path), at: path)
         }
-        return values
+        // The AWS CLI would expand such a path, and might find a file.
+        guard self[variable] == nil || !(path.hasPrefix("~") || path.contains("$")) else {
+            throw .unavailable("\(variable) must be a path without variables or '~'")
+        }
+        return try AWSFile("", at: path)
     }
 }

@@ -54,7 +54,7 @@ final class CredentialChain: Sendable {
     private static let backoffMilliseconds: Int64 = 5_000
 
     private let environment: AWSEnvironment
-    private let tokenService: (url: ServerURL, caFile: String?)
+    private let address: BucketAddress
     private let now: @Sendable () -> Int64
     private let http = HTTPClient()
     /// It is held while a source is asked, so that one thread asks for all.
@@ -62,11 +62,11 @@ final class CredentialChain: Sendable {
 
     /// - Parameter now: Unix milliseconds.
     init(
-        _ environment: AWSEnvironment, tokenService: (url: ServerURL, caFile: String?),
+        _ environment: AWSEnvironment, for address: BucketAddress,
         now: @escaping @Sendable () -> Int64
     ) {
         self.environment = environment
-        self.tokenService = tokenService
+        self.address = address
         self.now = now
     }
 
@@ -101,6 +101,16 @@ final class CredentialChain: Sendable {
     }
 
     private func find(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys {
+        do { return try askSources(for: call) } catch {
+            // The user can correct a file while the node runs, so the work must be tried again.
+            guard case .refused(let text) = error else { throw error }
+            throw .unavailable(text)
+        }
+    }
+
+    private func askSources(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys {
+        let profile = Result { () throws(ArchiveError) in try environment.profile() }
+        try address.confirm(with: profile)
         if let id = environment["AWS_ACCESS_KEY_ID"] {
             let secret = environment["AWS_SECRET_ACCESS_KEY"]
             let token = environment["AWS_SESSION_TOKEN"]
@@ -109,18 +119,21 @@ final class CredentialChain: Sendable {
             }
             return keys
         }
+        let aws = AWSSettings(environment: environment, profile: try profile.get())
         if let file = environment["AWS_WEB_IDENTITY_TOKEN_FILE"] {
-            return try assume(environment["AWS_ROLE_ARN"], withTokenIn: file, for: call)
+            return try assume(environment["AWS_ROLE_ARN"], withTokenIn: file, aws, for: call)
         }
-        if let keys = try fromProfile(for: call) { return keys }
+        if let keys = try fromProfile(aws, for: call) { return keys }
         if let keys = try fromContainer(for: call) { return keys }
-        return try fromMachine(for: call)
+        return try fromMachine(aws, for: call)
     }
 
-    private func fromProfile(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys? {
-        let profile = try environment.profile()
+    private func fromProfile(
+        _ aws: AWSSettings, for call: BlockingCalls.Call
+    ) throws(ArchiveError) -> AccessKeys? {
+        let profile = aws.profile
         if let file = profile["web_identity_token_file"] {
-            return try assume(profile["role_arn"], withTokenIn: file, for: call)
+            return try assume(profile["role_arn"], withTokenIn: file, aws, for: call)
         }
         // To go on would be to act as somebody else.
         for name in ["role_arn", "credential_process", "sso_session", "sso_start_url"]
@@ -138,7 +151,7 @@ final class CredentialChain: Sendable {
 
     /// Calls `AssumeRoleWithWebIdentity` of STS, which needs no signature.
     private func assume(
-        _ role: String?, withTokenIn file: String, for call: BlockingCalls.Call
+        _ role: String?, withTokenIn file: String, _ aws: AWSSettings, for call: BlockingCalls.Call
     ) throws(ArchiveError) -> AccessKeys {
         guard let role else {
             throw .unavailable(
@@ -147,6 +160,7 @@ final class CredentialChain: Sendable {
                 in an AWS profile
                 """)
         }
+        let tokenService = try address.tokenService(aws)
         let form = canonicalQuery([
             "Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleArn": role,
             "RoleSessionName": environment["AWS_ROLE_SESSION_NAME"] ?? "ember-cluster",
@@ -190,21 +204,34 @@ final class CredentialChain: Sendable {
             || hosts.contains { server.authority == $0 || server.authority.hasPrefix("\($0):") }
     }
 
-    private func fromMachine(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys {
+    private func fromMachine(
+        _ aws: AWSSettings, for call: BlockingCalls.Call
+    ) throws(ArchiveError) -> AccessKeys {
         let none = ArchiveError.unavailable(
             """
             no S3 credentials found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or \
             AWS_SHARED_CREDENTIALS_FILE, or attach an IAM role to the machine
             """)
-        guard environment["AWS_EC2_METADATA_DISABLED"]?.lowercased() != "true" else { throw none }
-        let server = try environment.url("AWS_EC2_METADATA_SERVICE_ENDPOINT")
-        let base = (server?.description ?? "http://169.254.169.254") + "/latest"
+        guard let server = try aws.metadataService() else { throw none }
+        let base = "\(server)/latest"
         let source = "the instance metadata service"
         let opening = HTTPRequest(
             method: "PUT", url: "\(base)/api/token",
             headers: ["X-aws-ec2-metadata-token-ttl-seconds": "60"], body: [],
             stallTimeout: .seconds(1))
-        guard let token = try? fetch(opening, from: source, for: call) else { throw none }
+        let token: HTTPReply
+        do { token = try http.perform(opening, isCancelled: { call.isAbandoned }) } catch {
+            // The hop limit applies only to this reply. So a container that is one hop too far
+            // away can connect and send, and then hears nothing.
+            guard case .timedOut = error.cause, error.wasSent else { throw none }
+            throw .unavailable(
+                """
+                no S3 credentials found, because \(source) did not answer; in a container, raise \
+                the instance's metadata hop limit (HttpPutResponseHopLimit) to 2 or more, or give \
+                the container its own credentials
+                """)
+        }
+        guard token.isSuccess else { throw none }
         var request = HTTPRequest(
             url: "\(base)/meta-data/iam/security-credentials/",
             headers: ["X-aws-ec2-metadata-token": String(decoding: token.body, as: UTF8.self)],
@@ -241,7 +268,8 @@ final class CredentialChain: Sendable {
     ) throws(ArchiveError) -> HTTPReply {
         let reply: HTTPReply
         do { reply = try http.perform(request, isCancelled: { call.isAbandoned }) } catch {
-            throw .unavailable("cannot get credentials from \(source): \(error.reason)")
+            throw .unavailable(
+                "cannot get credentials from \(source): \(error.reason(in: environment))")
         }
         guard reply.isSuccess else {
             throw .unavailable(

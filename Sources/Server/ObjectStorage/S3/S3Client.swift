@@ -31,6 +31,7 @@ final class S3Client: Sendable {
     ]
 
     let address: BucketAddress
+    private let environment: AWSEnvironment
     private let settings: S3Store.Settings
     private let credentials: CredentialChain
     private let http = HTTPClient()
@@ -39,10 +40,11 @@ final class S3Client: Sendable {
     init(_ address: BucketAddress, environment: AWSEnvironment, settings: S3Store.Settings) {
         self.address = address
         self.settings = settings
-        credentials = CredentialChain(
-            environment, tokenService: address.tokenService, now: settings.wallClock)
+        self.environment = environment
+        credentials = CredentialChain(environment, for: address, now: settings.wallClock)
         calls = BlockingCalls(
-            timeoutText: "\(address.base): the request timed out; check the server and the network")
+            timeoutText: "\(address.base): the request timed out; check the server and the network"
+                + environment.proxyNote)
     }
 
     /// Returns a successful reply, or one that the caller expects.
@@ -89,7 +91,7 @@ final class S3Client: Sendable {
             switch result {
             case .failure(let failure):
                 guard failure.isTransient, number < Self.attemptLimit else {
-                    throw .unavailable("\(address.base): \(failure.reason)")
+                    throw .unavailable("\(address.base): \(failure.reason(in: environment))")
                 }
             case .success(var reply):
                 reply.isRepeat = reply.isRepeat || number > 1

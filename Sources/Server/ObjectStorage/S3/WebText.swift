@@ -33,6 +33,12 @@ struct ServerURL: Sendable, CustomStringConvertible {
     /// Empty, or begins with `/`. It does not end with one.
     let path: String
 
+    init(scheme: String = "https", host: String) {
+        self.scheme = scheme
+        authority = host
+        path = ""
+    }
+
     /// Nil also for a URL with a password or a query.
     init?(_ text: String) {
         guard let scheme = ["https", "http"].first(where: { text.hasPrefix("\($0)://") })
@@ -45,6 +51,11 @@ struct ServerURL: Sendable, CustomStringConvertible {
         authority = String(rest.prefix { $0 != "/" })
         path = rest.dropFirst(authority.count).split(separator: "/").map { "/\($0)" }.joined()
         guard isPlain, !authority.isEmpty else { return nil }
+    }
+
+    /// Whether the host is an IP address, which has no subdomains.
+    var isNumeric: Bool {
+        authority.hasPrefix("[") || authority.allSatisfy { $0.isNumber || ".:".contains($0) }
     }
 
     var description: String { "\(scheme)://\(authority)\(path)" }

@@ -50,7 +50,7 @@ extension Setting {
                     """),
             Setting(
                 "archive-endpoint", \.archive.options.endpoint, .optional(.path("URL")),
-                default: "AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL if set, otherwise Amazon S3",
+                default: "the endpoint in the AWS variables or profile, otherwise Amazon S3",
                 help: "S3 endpoint, as https://HOST:PORT; proxies are not used"),
             Setting(
                 "archive-region", \.archive.options.region, .optional(.path("REGION")),
@@ -59,14 +59,15 @@ extension Setting {
                 help: "region of the S3 bucket"),
             Setting(
                 "archive-addressing", \.archive.options.addressing,
-                .optional(.cases(refusal: "is not 'auto', 'path' or 'host'")), default: "auto",
+                .optional(.cases(refusal: "is not 'auto', 'path' or 'host'")),
+                default: "the AWS profile's addressing_style, otherwise auto",
                 help: """
                     S3 addressing style; auto uses virtual-hosted style for AWS and path style \
                     for other servers
                     """),
             Setting(
                 "archive-ca-file", \.archive.options.caFile, .optional(.path("FILE")),
-                default: "AWS_CA_BUNDLE if set, otherwise the system CAs",
+                default: "AWS_CA_BUNDLE or the AWS profile's ca_bundle, otherwise the system CAs",
                 help: "CA certificates (PEM) for verifying the S3 endpoint"),
             Setting(
                 "archive-sse", \.archive.options.serverSideEncryption,

@@ -3,6 +3,7 @@
 
 import EmberCluster
 import Glibc
+import ObjectStorage
 
 /// Texts by the name of their setting, with where each came from. The command line beats the
 /// environment, which beats the file.
@@ -34,9 +35,10 @@ struct SettingSources {
     init(arguments: [String], environment: [String]) {
         let commandLine = parse(arguments)
         let fromEnvironment = parse(environment: environment)
-        for entry in environment where entry.hasPrefix("AWS_") || entry.hasPrefix("HOME=") {
-            let name = entry.prefix { $0 != "=" }
-            awsVariables[String(name)] = String(entry.dropFirst(name.count + 1))
+        for entry in environment {
+            let name = String(entry.prefix { $0 != "=" })
+            guard LocationOptions.reads(variable: name) else { continue }
+            awsVariables[name] = String(entry.dropFirst(name.count + 1))
         }
         if let configFile { read(file: configFile) }
         values.merge(fromEnvironment) { $1 }
