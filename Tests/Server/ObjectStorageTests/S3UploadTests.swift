@@ -47,6 +47,16 @@ import Testing
         #expect(server.requests.map { $0.headers["if-none-match"] } == [nil, nil, "*"])
     }
 
+    @Test func `an upload replaces no object of a bucket`() async throws {
+        try await StoreKind.bucket.with { store in
+            try await store.create("a", [1])
+            let upload = try await store.beginUpload("a")
+            try await upload.append([2])
+            await #expect(throws: ArchiveError.exists("a")) { try await upload.finish() }
+            #expect(try await store.whole("a") == [1])
+        }
+    }
+
     @Test func `a server that does not implement the condition still gets the object`() async throws
     {
         let server = try bucket([.error(501, "NotImplemented"), Self.success], has: .own)
