@@ -2,7 +2,8 @@ import TestKit
 import Testing
 
 extension RealProcesses.Import {
-    @Test func `all databases of a Redis are taken over, through a handover`() async throws {
+    @Test(arguments: ["tracking", "replication"])
+    func `all databases of a Redis are taken over, through a handover`(feed: String) async throws {
         let redis = try RedisServer(
             isCluster: false, options: ["--databases", "32"])
         let source = Int(redis.port)
@@ -31,7 +32,7 @@ extension RealProcesses.Import {
             "mset a 2 d 2", "select 5", "set gone 5", "select 20", "set a 20")
         try await withDatabases { nodes in
             let client = nodes[2].client
-            let body = #"{"source":"127.0.0.1:\#(source)"}"#
+            let body = #"{"source":"127.0.0.1:\#(source)","feed":"\#(feed)"}"#
             let plan = try await client.send("POST", "/v1/imports?dry_run", body).text
             #expect(plan.contains("emberctl config set databases=21"), "\(plan)")
             let raised = try await client.send("PATCH", "/v1/cluster/config", #"{"databases":21}"#)
@@ -46,11 +47,24 @@ extension RealProcesses.Import {
                 "POST", "/v1/failovers?wait=30s", #"{"shard_id":"\#(shard)"}"#)
             #expect(handover.status == 200, "\(handover.text)")
             try send("select 5", "flushdb", "set new 5", "select 1", "append large z")
-            try await cutOver(id, client)
+            if feed == "tracking" {
+                // Tracking does not say which database was flushed, so the copy starts over.
+                try await eventually("the import has seen the flush") {
+                    let port = try await currentPrimary(among: nodes).client.port
+                    return try await ask(port, "-n 5 get new") == "5"
+                }
+                try await eventually("the cutover succeeds") {
+                    try await wait(for: "following", id, client)
+                    return try await attemptCutover(id, client, nil)["state"].string == "succeeded"
+                }
+            } else {
+                try await cutOver(id, client)
+            }
 
             let primary = try await currentPrimary(among: nodes)
             try await expectSameDatabases(primary.client.port)
-            #expect(try await ask(source, "info stats").contains("sync_full:1"))
+            let syncCount = feed == "replication" ? 1 : 0
+            #expect(try await ask(source, "info stats").contains("sync_full:\(syncCount)"))
 
             _ = try await run(["redis-cli", "-p", "\(source)", "--rdb", "\(primary.data)/all.rdb"])
             #expect(try await primary.client.redis("flushall") == "OK")

@@ -121,13 +121,24 @@ extension RealProcesses.Import {
                 #expect(text.contains("\(need) is required"), "\(text)")
             }
             for (rules, feed, allowsPause) in [
-                ("-client|unpause", "replication", true), ("-client|pause", "replication", false),
-                ("-psync", "tracking", true), ("-replconf -client", "none", false),
+                ("-client|unpause", "tracking", true), ("-client|pause", "tracking", false),
+                ("-client|tracking", "replication", true), ("-replconf -client", "none", false),
             ] {
                 let found = try JSON(Data(try await plan(under: rules).utf8))
                 #expect(found["blockers"].list.isEmpty, "\(found)")
                 #expect(found["import"]["feed"].string == feed, "\(rules)")
                 #expect(found["import"]["is_pausable"].bool == allowsPause, "\(rules)")
+            }
+            let replication = #","feed":"replication""#
+            #expect(try await plan(replication).contains("a SHUTDOWN may wait for it"))
+            try await ask(source, "config set min-replicas-to-write 1")
+            #expect(try await plan("").contains(#""blockers":[]"#))
+            for fields in [replication, #","merge":true"#] {
+                #expect(try await plan(fields).contains("has min-replicas-to-write"))
+            }
+            for body in [#"{"source":"h:1","feed":"none"}"#, #"{"file":"f","feed":"tracking"}"#] {
+                let reply = try await client.send("POST", "/v1/imports?dry_run", body)
+                #expect(reply.status != 200 && reply.text.contains("/feed"), "\(reply.text)")
             }
             #expect(try await ask(source, "info stats").contains("sync_full:0"))
         }

@@ -3,7 +3,8 @@ import Testing
 
 extension RealProcesses {
     @Suite struct Import {
-        @Test func `a Redis is taken over while clients write, although a primary dies`()
+        @Test(arguments: ["tracking", "replication"])
+        func `a Redis is taken over while clients write, although a primary dies`(feed: String)
             async throws
         {
             let redis = try RedisServer(isCluster: false)
@@ -13,7 +14,8 @@ extension RealProcesses {
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
                 let writers = (0..<2).map { ClusterWriter(number: $0, through: [source]) }
-                let id = try await begin(#"{"source":"127.0.0.1:\#(source)"}"#, clients[0])
+                let body = #"{"source":"127.0.0.1:\#(source)","feed":"\#(feed)"}"#
+                let id = try await begin(body, clients[0])
                 try await wait(for: "following", id, clients[0])
                 try await nodes[1].kill()
                 try await nodes[1].start()
@@ -187,16 +189,15 @@ extension RealProcesses {
                 })
         }
 
-        /// A phase may be too short to be seen. The source counts its snapshots.
+        /// A phase may be too short to be seen. The source counts the feeds that have begun: each
+        /// takes a snapshot, or subscribes.
         func waitForCopies(_ count: Int, of source: Int) async throws {
             try await eventually(
-                "the source has begun \(count) snapshots",
+                "the source has begun \(count) copies",
                 holds: {
-                    let info = try await ask(source, "info stats")
-                    let field = info.split(whereSeparator: \.isNewline).first {
-                        $0.hasPrefix("sync_full:")
-                    }
-                    return field.flatMap { Int($0.drop { !$0.isNumber }) } ?? 0 >= count
+                    let counts = try await ask(source, "info all")
+                        .matches(of: /(?:sync_full:|cmdstat_subscribe:calls=)(\d+)/)
+                    return counts.compactMap { Int($0.1) }.reduce(0, +) >= count
                 })
         }
 

@@ -160,8 +160,8 @@ extension ImportError {
     package static var ambiguousDatabases: ImportError {
         .refused(
             """
-            it has keys in several databases and refuses PSYNC, so it cannot be merged with other \
-            keys; import it into an empty cluster
+            it has keys in several databases, so it can be merged with other keys only by \
+            replication; use that feed, or import it into an empty cluster
             """)
     }
 

@@ -34,7 +34,7 @@ public enum ChangeFeedKind: UInt8, Hashable, Sendable, CaseIterable {
 
 /// What the source of an import allows.
 public struct SourceAbilities: Hashable, Sendable {
-    /// The best way to follow changes that all primaries of the source allow.
+    /// How the import follows changes. All primaries of the source allow it.
     public let feed: ChangeFeedKind
     /// Whether all its primaries allow `CLIENT PAUSE`.
     public let allowsPause: Bool

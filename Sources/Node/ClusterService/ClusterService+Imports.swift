@@ -121,6 +121,7 @@ extension ClusterService {
         plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: request.isPartial) }
         plan.add(survey, of: request)
         plan.warnings += view.state.functions.warnings(replacingBy: survey.libraries)
+        if survey.abilities?.feed == .replication { plan.warnings.append(.importIsReplica) }
         if survey.isIncomplete { plan.warnings.append(.keysAreSampled) }
         if survey.hasModules, !request.isPartial { plan.warnings.append(.sourceHasModules) }
         return plan

@@ -98,6 +98,8 @@ package struct ChangePlan: Hashable, Sendable {
         case leavesOut(LeftOut, isPartial: Bool)
         case keysAreSampled
         case sourceHasModules
+        /// The import follows by replication, so its source takes it for a replica.
+        case importIsReplica
         /// The given job is already running for this upload, and would receive the rest of it.
         case continuesUpload(JobID)
         /// The given job has left the same restore unfinished, and `keyCount` keys are already

@@ -40,7 +40,8 @@ import Testing
         let feed = TrackingFeed(of: ImportAddress(host: "s", port: 1), isTracking: true)
         feed.databaseCount = databaseCount
         _ = feed.greeting(nil, at: .zero)
-        #expect(try events(feed, "%0|+OK|" + Self.info(fields) + Self.noFunctions).last == .began)
+        let setup = "%0|+OK|-NOPERM no channels|"
+        #expect(try events(feed, setup + Self.info(fields) + Self.noFunctions).last == .began)
         return feed
     }
 
@@ -72,6 +73,12 @@ import Testing
         _ = feed.drain(to: nil, at: .zero)
         let thing = try #require(LeftOut.functions(refusedWith: error))
         #expect(try events(feed, Self.info() + "-\(error)|") == [.leftOut(thing)])
+    }
+
+    @Test func `a message that somebody publishes is taken for no reply`() throws {
+        let feed = try tracking()
+        let published = ">3|" + ["message", "ember-import", "x"].map(Self.bulk).joined()
+        #expect(try events(feed, published + Self.message) == [.changed([Self.key])])
     }
 
     @Test func `a key is named in every database that has had keys`() throws {

@@ -186,6 +186,7 @@ final class LargeKeyWorld {
         let texts = words.map { String(decoding: $0, as: UTF8.self) }
         switch texts[0] {
         case "REPLCONF": return texts[1] == "ACK" ? [] : Array("+OK\r\n".utf8)
+        case "CLIENT": return Array("+OK\r\n".utf8)
         case "INFO": return Array("$\(info.utf8.count)\r\n\(info)\r\n".utf8)
         case "PSYNC" where texts[1] == "h":
             peer.sent = Int(texts[2])! - 1

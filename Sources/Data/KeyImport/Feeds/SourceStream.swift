@@ -138,10 +138,10 @@ package final class SourceStream: ChangeFeed {
     }
 
     /// The source drops replicas that say nothing for a minute. Commands begin after the first one.
-    package var acknowledgement: [UInt8]? {
-        guard isLive, let position else { return nil }
-        return request("REPLCONF", "ACK", "\(position.offset)")
-    }
+    ///
+    /// It never has the real offset. `WAIT` would then count the import as a replica that has the
+    /// write, and `FAILOVER` would choose it as the next primary.
+    package var acknowledgement: [UInt8]? { isLive ? request("REPLCONF", "ACK", "0") : nil }
 
     // MARK: Replies
 

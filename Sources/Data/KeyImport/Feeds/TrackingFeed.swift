@@ -1,4 +1,4 @@
-// The feed of a source that refuses `PSYNC`: `CLIENT TRACKING ON BCAST`, in RESP3.
+// The default feed of an import: `CLIENT TRACKING ON BCAST`, in RESP3.
 //
 // Tracking does not see everything. The feed makes up for that as follows:
 //
@@ -14,7 +14,7 @@ package import RDBFormat
 /// Names changed keys by the invalidation messages that a server sends for client-side caches.
 final class TrackingFeed: ChangeFeed {
     private enum Request {
-        case login, setup, libraries
+        case login, setup, subscription, libraries
         case info(sentAt: Instant)
         /// A server sends its messages at the end of a turn of its event loop. So a reply can
         /// overtake those of the same turn, but not those of an earlier one.
@@ -44,6 +44,10 @@ final class TrackingFeed: ChangeFeed {
     var isDrained: Bool { hasDrained && openDrainCount == 0 && events.isEmpty }
 
     private static let infoInterval = Duration.seconds(1)
+    /// By default, a server buffers without limit for a client that has stopped reading, unless the
+    /// client is a subscriber. So the feed subscribes to a channel that nobody uses. Otherwise a
+    /// node that hangs could fill the memory of the source.
+    private static let channel = "ember-import"
 
     init(of address: ImportAddress, isTracking: Bool) {
         self.address = address
@@ -73,8 +77,9 @@ final class TrackingFeed: ChangeFeed {
         var bytes = credentials?.request ?? []
         if credentials != nil { asked.append(.login) }
         if isTracking {
-            asked += [.setup, .setup]
+            asked += [.setup, .setup, .subscription]
             bytes += request("HELLO", "3") + request("CLIENT", "TRACKING", "ON", "BCAST")
+            bytes += request("SUBSCRIBE", Self.channel)
         }
         return bytes + askForInfo(at: now) + askForLibraries()
     }
@@ -123,6 +128,8 @@ final class TrackingFeed: ChangeFeed {
         while events.isEmpty, let reply = try replies.next() {
             if case .list(let parts) = reply, parts.count == 2, parts[0].text == "invalidate" {
                 invalidate(parts[1].strings)
+            } else if case .list(let parts) = reply, parts.first?.text == "message" {
+                continue
             } else if let request = asked.popFirst() {
                 try take(reply, to: request)
             } else {
@@ -146,8 +153,9 @@ final class TrackingFeed: ChangeFeed {
         case (.login, .error(let text)): throw ImportError(text, isOfLogin: true)
         case (.libraries, .error(let text)) where !ImportError(text).mayPass:
             if let thing = LeftOut.functions(refusedWith: text) { events.append(.leftOut(thing)) }
+        case (.subscription, .error(let text)) where !ImportError(text).mayPass: break
         case (_, .error(let text)): throw ImportError(text)
-        case (.login, _), (.setup, _): break
+        case (.login, _), (.setup, _), (.subscription, _): break
         case (.libraries, .bulk(let payload?)): take(libraries: payload)
         case (.libraries, _): throw .protocolBroken
         case (.info(let sentAt), _):

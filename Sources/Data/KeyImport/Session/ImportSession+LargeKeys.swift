@@ -43,10 +43,16 @@ extension ImportSession {
 
     /// Writes a value that was read from a source.
     ///
-    /// - Parameter offsets: Of the source's stream before and after the read, if they are known.
-    func write(_ key: ImportedKey, of number: Int, within offsets: ClosedRange<Int64>?) {
+    /// - Parameters:
+    ///   - offsets: Of the source's stream before and after the read, if they are known.
+    ///   - sentAt: When the value was requested.
+    func write(
+        _ key: ImportedKey, of number: Int, within offsets: ClosedRange<Int64>?, sentAt: Instant
+    ) {
         guard !compares(key) else { return }
-        largeKeys.note(key, of: number, within: offsets, readAt: time.instant)
+        largeKeys.note(
+            key, of: number, within: offsets, readAt: time.instant,
+            askedAt: export == nil ? sentAt : nil)
         write(key)
         // The value replaces what later commands have done to the former copy.
         if let offsets, sources[number].stream?.position?.offset ?? 0 > offsets.lowerBound {

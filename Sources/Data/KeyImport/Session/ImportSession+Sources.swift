@@ -75,8 +75,10 @@ extension ImportSession {
         }
     }
 
-    /// Names a source that was copied and has no connection now; nil if there is none.
+    /// Names a source that has no primary, or that was copied and has no connection now; nil if
+    /// there is none.
     var silence: String? {
+        if let missingPrimary { return missingPrimary }
         for source in sources where source.feed.hasCopied && !source.feed.isLive {
             let isNew =
                 source.syncedAt == nil && source.heardAt.duration(to: time.instant) < .seconds(2)
@@ -201,8 +203,8 @@ extension ImportSession {
                     continue
                 }
                 if feedKind == .tracking { noteStream(key) }
-                write(try storedPart(of: key), of: number, within: offsets)
-            case .missing(let name): reread(name)
+                write(try storedPart(of: key), of: number, within: offsets, sentAt: sentAt)
+            case .missing(let name), .changed(let name): reread(name)
             case .ask(let name):
                 let slot = name.sourceSlot
                 if let importer = sourceSlots[slot.index].importer {

@@ -42,6 +42,12 @@ extension ImportSession {
                 if !changed.isEmpty { endDrain() }
                 return recheck(changed, mayMissDeletions: false)
             }
+            defer { noteRoles(in: topology) }
+            for primary in topology.primaries where feedKind == .replication {
+                if let refusal = topology.report(of: primary.address)?.refusalOfReplication {
+                    throw refusal
+                }
+            }
             guard followPrimaries(of: topology) else { return }
             let (moved, opened) = assignSlots(to: topology.primaries)
             let isSeen = !topology.hasAtomicMoves || wasFollowed && followsEveryNode
@@ -56,6 +62,16 @@ extension ImportSession {
     /// The nodes whose streams are read.
     package var sourceAddresses: [ImportAddress] {
         sources.filter { !$0.isRetired }.compactMap(\.address)
+    }
+
+    /// Why a shard of the source has no primary that takes writes; nil unless that is known.
+    var missingPrimary: String? { sources.first { $0.roleTrouble != nil }?.roleTrouble }
+
+    private func noteRoles(in topology: SourceTopology) {
+        for number in sources.indices {
+            let address = sources[number].isRetired ? nil : sources[number].address
+            sources[number].roleTrouble = address.flatMap { topology.report(of: $0) }?.roleTrouble
+        }
     }
 
     private func position(of address: ImportAddress) -> Int? {
@@ -186,6 +202,7 @@ extension ImportSession {
                 of them, or make it a replica
                 """
         }
+        if let missingPrimary { return missingPrimary }
         if let new = topology.primaries.first(where: { position(of: $0.address) == nil }) {
             return "the new primary \(new.address) is not responding"
         }

@@ -40,6 +40,8 @@ package final class ImportSession {
         var heardAt: Instant
         /// When the node refused to continue the stream.
         var lostAt: Instant?
+        /// Why the node is no working primary by its latest report; nil if it is one, or is silent.
+        var roleTrouble: String?
         /// Values that were read before `time` are confirmed when the stream reaches `offset`.
         var mark: (time: Instant, offset: Int64)?
 

@@ -1,3 +1,5 @@
+package import EmberCluster
+
 /// The user and password for a source. Their description hides them, so they stand in no log.
 package struct SourceCredentials: Sendable, CustomStringConvertible {
     package let username: String?
@@ -17,10 +19,13 @@ package struct SourceCredentials: Sendable, CustomStringConvertible {
     package var description: String { "credentials" }
 }
 
-/// The logins of an import. Nil where none is needed.
+/// How an import connects to its source. Only the process that runs the job knows this, and the job
+/// ends with that process. A login is nil where none is needed.
 package struct ImportCredentials: Sendable {
     package var source: SourceCredentials?
     package var sentinels: SourceCredentials?
+    /// The feed that the operator has asked for; nil lets the import choose.
+    package var feed: ChangeFeedKind?
 
     package init(source: SourceCredentials? = nil, sentinels: SourceCredentials? = nil) {
         self.source = source

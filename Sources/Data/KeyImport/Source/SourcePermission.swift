@@ -39,29 +39,63 @@ package struct SourcePermission: Sendable {
         return .refused("\(need) is required, but \(address) replied: \(text.prefix(200))")
     }
 
+    /// Returns the first feed that all primaries of a source allow. Tracking comes first, because a
+    /// server counts a replication link as a replica. But an import that merges cannot recover from
+    /// a gap in its feed, and only replication resumes without one.
+    ///
+    /// - Parameter ask: Sends requests to a node, on a connection that is not used afterwards.
+    package static func chooseFeed(
+        for nodes: [SourceReport], merges: Bool,
+        ask: (SourceReport, [[UInt8]]) async throws(ImportError) -> [Reply]
+    ) async throws(ImportError) -> ChangeFeedKind {
+        let feeds: [ChangeFeedKind] =
+            merges ? [.replication, .tracking] : [.tracking, .replication]
+        candidates: for feed in feeds {
+            let needed = needed(for: feed)
+            for node in nodes {
+                let replies = try await ask(node, needed.map(\.request))
+                if try !refusals(of: needed, in: replies, at: node).isEmpty { continue candidates }
+            }
+            return feed
+        }
+        return .none
+    }
+
     /// Finds out what one primary of a source allows. `INFO` and `CLUSTER NODES` have answered
     /// already.
     ///
     /// - Parameters:
     ///   - databaseCount: Of this cluster; nil in the keyspace `slots`.
     ///   - ask: Sends requests on a connection that is not used afterwards.
-    /// - Returns: With one error for each command that the import needs and the node refuses.
+    /// - Returns: With one error for each reason why the import cannot use the node with this feed.
     package static func check(
-        _ node: SourceReport, databaseCount: Int?,
+        _ node: SourceReport, feed: ChangeFeedKind, databaseCount: Int?,
         ask: ([[UInt8]]) async throws(ImportError) -> [Reply]
     ) async throws(ImportError) -> (abilities: SourceAbilities, refusals: [ImportError]) {
-        func refusals(of needed: [Self]) async throws(ImportError) -> [ImportError] {
-            let replies = try await ask(needed.map(\.request))
-            if let busy = replies.lazy.compactMap(\.error).first(where: \.mayPass) { throw busy }
-            return zip(needed, replies).compactMap { $0.refusal(in: $1, of: node.address) }
+        func test(_ needed: [Self]) async throws(ImportError) -> [ImportError] {
+            try refusals(of: needed, in: await ask(needed.map(\.request)), at: node)
         }
-        let allowsPause = try await refusals(of: [pause]).isEmpty
-        var feed = ChangeFeedKind.replication
-        if try await !refusals(of: replication).isEmpty {
-            feed = try await refusals(of: tracking).isEmpty ? .tracking : .none
+        let allowsPause = try await test([pause]).isEmpty
+        var found = try await test(needed(at: node, feed, databaseCount: databaseCount))
+        if feed != .none { found += try await test(needed(for: feed)).prefix(1) }
+        if feed == .replication, let refusal = node.refusalOfReplication { found.append(refusal) }
+        return (SourceAbilities(feed: feed, allowsPause: allowsPause), found)
+    }
+
+    /// - Throws: If the node is busy, because its replies then say nothing.
+    private static func refusals(
+        of needed: [Self], in replies: [Reply], at node: SourceReport
+    ) throws(ImportError) -> [ImportError] {
+        if let busy = replies.lazy.compactMap(\.error).first(where: \.mayPass) { throw busy }
+        return zip(needed, replies).compactMap { $0.refusal(in: $1, of: node.address) }
+    }
+
+    private static func needed(for feed: ChangeFeedKind) -> [Self] {
+        switch feed {
+        case .replication: replication
+        case .tracking: tracking
+        case .none: []
         }
-        let missing = try await refusals(of: needed(at: node, feed, databaseCount: databaseCount))
-        return (SourceAbilities(feed: feed, allowsPause: allowsPause), missing)
     }
 
     private static func needed(
@@ -80,10 +114,9 @@ package struct SourcePermission: Sendable {
 }
 
 extension SourceAbilities {
-    /// What a source allows if one of its primaries allows this, and another one that.
+    /// What a source allows if one of its primaries allows this, and another one that. All of them
+    /// are checked for the same feed.
     package func intersection(_ other: SourceAbilities) -> SourceAbilities {
-        SourceAbilities(
-            feed: feed.rawValue > other.feed.rawValue ? feed : other.feed,
-            allowsPause: allowsPause && other.allowsPause)
+        SourceAbilities(feed: feed, allowsPause: allowsPause && other.allowsPause)
     }
 }

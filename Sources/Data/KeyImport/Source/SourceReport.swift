@@ -21,6 +21,10 @@ package struct SourceReport: Sendable {
     package let address: ImportAddress
     package let isCluster: Bool
     package let isPrimary: Bool
+    /// Whether a `FAILOVER` command is under way, during which the server takes no writes.
+    let isFailingOver: Bool
+    /// Whether `min-replicas-to-write` is in force.
+    let requiresReplicas: Bool
     /// The databases that have keys, ascending.
     package let databases: [(number: Int, keyCount: Int)]
     /// Major and minor number of the Redis that the server is, or is compatible with.
@@ -90,6 +94,8 @@ package struct SourceReport: Sendable {
         self.address = address
         isCluster = fields["cluster_enabled"] == "1"
         isPrimary = fields["role"] == "master"
+        isFailingOver = fields["master_failover_state"] ?? "no-failover" != "no-failover"
+        requiresReplicas = fields["min_slaves_good_slaves"] != nil
         uptime = fields["uptime_in_seconds"].flatMap { Int64($0) } ?? 0
         // The `run_id` of an ember-node is its id, which survives a restart.
         emberNode = fields["ember_version"].flatMap { _ in NodeID(String(fields["run_id"] ?? "")) }
@@ -124,6 +130,33 @@ package struct SourceReport: Sendable {
             version \(version.0).\(version.1) is older than 6.2; import an RDB file from that \
             server instead
             """)
+    }
+
+    /// Why an import must not follow the server as a replica; nil if it may.
+    var refusalOfReplication: ImportError? {
+        guard requiresReplicas else { return nil }
+        return .refused(
+            """
+            \(address) has min-replicas-to-write, and would count an import by replication as a \
+            good replica; allow HELLO and CLIENT TRACKING there, and import with the feed \
+            'tracking'
+            """)
+    }
+
+    /// Why a server that an import follows is no working primary; nil if it is one.
+    var roleTrouble: String? {
+        if isFailingOver {
+            return """
+                the source has no primary that takes writes, because a FAILOVER is under way on \
+                \(address); if it does not end, send FAILOVER ABORT there
+                """
+        }
+        guard !isPrimary else { return nil }
+        return """
+            the source has no primary that this node can follow, because \(address) has become a \
+            replica\(primary.map { " of \($0)" } ?? ""); make its primary reachable, or promote a \
+            replica
+            """
     }
 
     /// The fields of a reply to `INFO`.

@@ -10,6 +10,9 @@ package let exportConnectionName = "ember-export-reader"
 ///
 /// A value may be newer than the command that named its key. The stream then names the key again,
 /// unless the source dies first. So a value counts as unconfirmed until the stream has passed it.
+///
+/// A key has one read under way at most. Otherwise each write to a large value would ask for
+/// another copy of it, for as long as the first one is on its way.
 struct ValueReader: Sendable {
     struct Read: Hashable, Sendable {
         let name: KeyName
@@ -28,6 +31,8 @@ struct ValueReader: Sendable {
         case later(KeyName, reason: String)
         /// A probe has not found the key, or has got no clear answer.
         case missing(KeyName)
+        /// The key of the last answer was named again while it was being read.
+        case changed(KeyName)
         /// The keys of a slot.
         case names([[UInt8]])
         /// Some keys of a database.
@@ -40,6 +45,8 @@ struct ValueReader: Sendable {
         case scan(Database?)
         /// `SELECT` or `CLIENT SETNAME`.
         case setup
+        /// A request that the source may refuse.
+        case hint
 
         var replyCount: Int {
             guard case .read(let read, _, let withOffsets) = self else { return 1 }
@@ -48,9 +55,14 @@ struct ValueReader: Sendable {
         }
     }
 
-    /// Reads in the order in which they were added; ``waiting`` has the same ones.
+    private enum Stage: Sendable { case waiting, sent, sentAndNamedAgain }
+
+    /// The reads that wait, in the order in which they were added.
     private var reads = Deque<Read>()
-    private var waiting: Set<Read> = []
+    /// Of each read without an answer.
+    private var stages: [Read: Stage] = [:]
+    /// The next answer is ``Answer/changed(_:)`` for this key.
+    private var changed: KeyName?
     private var unlisted = SlotSet()
     private var listingCount = 0
     private var scans = KeyScans()
@@ -80,7 +92,7 @@ struct ValueReader: Sendable {
     private static let listingLimit = 8
 
     /// Keys whose present value was not read yet, and slots or databases that were not listed.
-    var backlog: Int { waiting.count + asked.count + unlisted.count + scans.backlog }
+    var backlog: Int { reads.count + asked.count + unlisted.count + scans.backlog }
 
     /// Whether slots or databases have yet to be listed.
     var isListing: Bool { !unlisted.isEmpty || listingCount > 0 || scans.backlog > 0 }
@@ -96,7 +108,11 @@ struct ValueReader: Sendable {
     mutating func probe(_ name: KeyName) { add(Read(name: name, isProbe: true)) }
 
     private mutating func add(_ read: Read) {
-        if waiting.insert(read).inserted { reads.append(read) }
+        switch stages.updateValue(.waiting, forKey: read) {
+        case nil: reads.append(read)
+        case .waiting: break
+        case .sent, .sentAndNamedAgain: stages[read] = .sentAndNamedAgain
+        }
     }
 
     mutating func list(_ slot: HashSlot) { unlisted.insert(slot) }
@@ -120,7 +136,7 @@ struct ValueReader: Sendable {
         var names: [KeyName] = []
         while let read = unconfirmed.popFirst() { names.append(read.name) }
         while let read = reads.popFirst() { names.append(read.name) }
-        waiting = []
+        stages = [:]
         return names
     }
 
@@ -128,19 +144,22 @@ struct ValueReader: Sendable {
     mutating func greeting(_ credentials: SourceCredentials?, isOfExport: Bool = false) -> [UInt8] {
         repeatRequests()
         loginReplies = credentials == nil ? 0 : 1
-        guard isOfExport else { return credentials?.request ?? [] }
-        asked.append(.setup)
-        return (credentials?.request ?? []) + request("CLIENT", "SETNAME", exportConnectionName)
+        asked.append(isOfExport ? .setup : .hint)
+        return (credentials?.request ?? [])
+            + (isOfExport ? request("CLIENT", "SETNAME", exportConnectionName) : noTouchRequest)
     }
 
     private mutating func repeatRequests() {
         while let request = asked.popFirst() {
             switch request {
-            case .read(let read, _, _): add(read)
+            case .read(let read, _, _):
+                stages[read] = nil
+                add(read)
             case .listing(let slot): list(slot)
-            case .scan, .setup: break
+            case .scan, .setup, .hint: break
             }
         }
+        if let name = changed.take() { add(name) }
         scans.restart()
         selected = .zero
         replies = ReplyReader(stringByteLimit: Self.valueByteLimit)
@@ -168,7 +187,7 @@ struct ValueReader: Sendable {
         let limit = min(Self.requestLimit, max(1, Self.requestedByteLimit / usualByteCount))
         while let read = reads.first, asked.count < (read.isProbe ? Self.requestLimit : limit) {
             reads.removeFirst()
-            waiting.remove(read)
+            stages[read] = .sent
             select(read.name.database ?? .zero, in: &bytes)
             let withOffsets = !read.isAsking && !read.isProbe && isLarge(read.name)
             if withOffsets { offsetRequestCount += 1 }
@@ -202,6 +221,7 @@ struct ValueReader: Sendable {
 
     /// Returns the next answer, or nil when more bytes are needed.
     mutating func next(at now: ImportTime) throws(ImportError) -> Answer? {
+        if let name = changed.take() { return .changed(name) }
         while let reply = try replies.next() {
             if loginReplies > 0 {
                 loginReplies -= 1
@@ -214,10 +234,19 @@ struct ValueReader: Sendable {
             defer { parts.removeAll(keepingCapacity: true) }
             // A request that throws stays first, and the next connection repeats it.
             let answer = try answer(to: request, at: now)
-            if case .read(_, _, true)? = asked.popFirst() { offsetRequestCount -= 1 }
+            if case .read(let read, _, let withOffsets)? = asked.popFirst() {
+                if withOffsets { offsetRequestCount -= 1 }
+                finish(read, isReported: answer != nil)
+            }
             if let answer { return answer }
         }
         return nil
+    }
+
+    /// The owner decides when to repeat a read that it hears of, because the value may be large.
+    private mutating func finish(_ read: Read, isReported: Bool) {
+        guard stages.removeValue(forKey: read) == .sentAndNamedAgain else { return }
+        if isReported { changed = read.name } else { add(read) }
     }
 
     /// Nil when there is nothing to report.
@@ -243,6 +272,7 @@ struct ValueReader: Sendable {
         case .setup:
             if let error = parts[0].error { throw error }
             return nil
+        case .hint: return nil
         }
     }
 
@@ -295,6 +325,10 @@ struct ValueReader: Sendable {
         return .later(read.name, reason: "\(error)")
     }
 }
+
+/// Keeps the reads of a connection from changing the order in which the server evicts keys. Servers
+/// before Redis 7.2 refuse it.
+package let noTouchRequest = request("CLIENT", "NO-TOUCH", "ON")
 
 /// Asks for all keys that a node has in the slot.
 func listingRequest(for slot: HashSlot) -> [UInt8] {

@@ -970,6 +970,11 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
     /// Whether to connect to the source with TLS. Each source node's certificate must be valid for
     /// the host in `source`, a Sentinel's host, or the node's own host.
     public var tls: Bool?
+    /// How to learn which keys change on a server. Defaults to `tracking`, or with `merge` to
+    /// `replication`, and to the other one if the source refuses that. The source counts
+    /// `replication` as a replica, so that feed is refused if the source has
+    /// `min-replicas-to-write`. An operation shows the feed in use as `import.feed`.
+    public var feed: String?
     /// Allows an otherwise empty cache to evict imported keys that do not fit. By default, a lack
     /// of memory blocks the import.
     public var allow_eviction: Bool?
@@ -987,6 +992,7 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
         merge: Bool? = nil,
         partial: Bool? = nil,
         tls: Bool? = nil,
+        feed: String? = nil,
         allow_eviction: Bool? = nil,
         settings: ClusterConfigChangeDocument? = nil
     ) {
@@ -999,6 +1005,7 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
         self.merge = merge
         self.partial = partial
         self.tls = tls
+        self.feed = feed
         self.allow_eviction = allow_eviction
         self.settings = settings
     }

@@ -56,10 +56,11 @@ extension ImportRequestDocument {
     fileprivate var checked: ImportSubmission {
         get throws(Problem) {
             let origin = try origin()
-            let credentials = ImportCredentials(
+            var credentials = ImportCredentials(
                 source: try SourceCredentials(username, password, at: ""),
                 sentinels: try SourceCredentials(
                     sentinel?.username, sentinel?.password, at: "/sentinel"))
+            credentials.feed = try requestedFeed(of: origin)
             var request = ImportSubmission(
                 from: origin, credentials, merges: merge ?? false,
                 isPartial: partial ?? false, usesTLS: tls ?? false)
@@ -72,6 +73,18 @@ extension ImportRequestDocument {
             request.settings = try settings?.change
             return request
         }
+    }
+
+    private func requestedFeed(of origin: ImportRequest.Source) throws(Problem) -> ChangeFeedKind? {
+        guard let feed else { return nil }
+        guard origin.isServer else {
+            throw Problem(fault: "is only valid for an import from a server", at: "/feed")
+        }
+        let kinds: [ChangeFeedKind] = [.tracking, .replication]
+        guard let kind = kinds.first(where: { $0.name == feed }) else {
+            throw Problem(fault: "must be 'tracking' or 'replication'", at: "/feed")
+        }
+        return kind
     }
 
     private func origin() throws(Problem) -> ImportRequest.Source {

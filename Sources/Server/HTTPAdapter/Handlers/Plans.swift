@@ -128,7 +128,8 @@ extension ChangePlan.Warning {
         case .memoryUnknown, .roomUnknown, .movesInPart: memoryMessage
         case .leavesKeys(let left):
             "\(left.clause); these keys are not served until the shard owns the slots again"
-        case .leavesOut, .keysAreSampled, .sourceHasModules, .continuesUpload, .repeatsRestore,
+        case .leavesOut, .keysAreSampled, .sourceHasModules, .importIsReplica, .continuesUpload,
+            .repeatsRestore,
             .overwritesKeys, .lacksMemory, .replaces:
             importMessage
         case .keepsDefaultUser, .opensAllDatabases, .userCannotFindNodes, .userErasesAllKeys,
@@ -190,8 +191,14 @@ extension ChangePlan.Warning {
             """
         case .sourceHasModules:
             """
-            the source has modules loaded; if they store data outside of keys, the import will \
-            fail unless you allow a partial import
+            the source has modules loaded, and data that they store outside of keys, such as \
+            search indexes, is not imported; an import by replication fails on such data unless \
+            you allow a partial import
+            """
+        case .importIsReplica:
+            """
+            the source will list the import as a replica that never catches up, so a SHUTDOWN may \
+            wait for it, and Valkey may refuse CLUSTER SETSLOT; the feed 'tracking' avoids that
             """
         case .continuesUpload(let job): "this upload resumes operation \(job)"
         case .repeatsRestore(let job, let count):

@@ -117,7 +117,8 @@ final class CopyRun: Sendable {
         let subject: Inspection.Subject
         if var topology = known {
             let abilities = try await foreign.inspectSource(
-                &topology, isFirst: isFirst, databaseCount: primaries.routes().databaseCount)
+                &topology, isFirst: isFirst, merges: job.importRequest?.merges == true,
+                databaseCount: primaries.routes().databaseCount)
             subject = .source(topology, abilities)
         } else if case .file(let name)? = job.importRequest?.source {
             let opened = try SourceFile(name, on: disk)

@@ -11,13 +11,14 @@ extension ForeignClient {
 
     /// - Parameter databaseCount: Of this cluster; nil in the keyspace `slots`.
     func survey(
-        _ seeds: SourceTopology, databaseCount: Int?
+        _ seeds: SourceTopology, merges: Bool, databaseCount: Int?
     ) async throws(ImportError) -> ImportSurvey {
         var topology = seeds
         let primaries = try await findPrimaries(in: &topology, followsReplica: false)
+        let feed = try await chooseFeed(for: primaries, merges: merges)
         let end = NodeClock.now().advanced(by: Self.scanTime)
         let tasks = primaries.map { primary in
-            Task { await survey(primary, databaseCount, until: end) }
+            Task { await survey(primary, feed, databaseCount, until: end) }
         }
         var whole = ImportSurvey(sources: [])
         for task in tasks { whole.merge(await task.value) }
@@ -25,7 +26,7 @@ extension ForeignClient {
     }
 
     private func survey(
-        _ primary: SourceReport, _ databaseCount: Int?, until end: Instant
+        _ primary: SourceReport, _ feed: ChangeFeedKind, _ databaseCount: Int?, until end: Instant
     ) async -> ImportSurvey {
         var survey = ImportSurvey(sources: ["\(primary.address)"])
         survey.isOfCluster = primary.isCluster
@@ -40,8 +41,10 @@ extension ForeignClient {
         survey.hasSeveralDatabases = databases.count > 1
         do throws(ImportError) {
             (survey.abilities, survey.blockers) = try await check(
-                primary, databaseCount: databaseCount)
+                primary, feed, databaseCount: databaseCount)
             try await talk(to: primary.address) { (conversation) throws(ImportError) in
+                // The source may refuse it.
+                _ = try await conversation.replies(to: [noTouchRequest])
                 try await Self.checkExtensions(conversation, &survey)
                 var seen = 0
                 for database in databases {

@@ -167,26 +167,43 @@ final class ForeignClient: Sendable {
     ///
     /// - Throws: The first thing that the import needs and does not get.
     func inspectSource(
-        _ topology: inout SourceTopology, isFirst: Bool, databaseCount: Int?
+        _ topology: inout SourceTopology, isFirst: Bool, merges: Bool, databaseCount: Int?
     ) async throws(ImportError) -> SourceAbilities {
-        var common = SourceAbilities(feed: .replication, allowsPause: true)
-        for primary in try await findPrimaries(in: &topology, followsReplica: !isFirst) {
-            let (abilities, refusals) = try await check(primary, databaseCount: databaseCount)
+        let primaries = try await findPrimaries(in: &topology, followsReplica: !isFirst)
+        let feed = try await chooseFeed(for: primaries, merges: merges)
+        var common = SourceAbilities(feed: feed, allowsPause: true)
+        for primary in primaries {
+            let (abilities, refusals) = try await check(primary, feed, databaseCount: databaseCount)
             if let refusal = refusals.first { throw refusal }
             common = common.intersection(abilities)
         }
         return common
     }
 
+    /// The feed that the operator has asked for, or else the best one that the primaries allow.
+    ///
+    /// - Throws: Also if one of them cannot be a source at all.
+    func chooseFeed(
+        for primaries: [SourceReport], merges: Bool
+    ) async throws(ImportError) -> ChangeFeedKind {
+        if let refusal = primaries.lazy.compactMap(\.refusalAsSource).first { throw refusal }
+        if let feed = credentials.feed { return feed }
+        return try await SourcePermission.chooseFeed(for: primaries, merges: merges) {
+            (node, requests) throws(ImportError) in
+            try await talk(to: node.address) { (conversation) throws(ImportError) in
+                try await conversation.replies(to: requests)
+            }
+        }
+    }
+
     /// - Parameter databaseCount: Of this cluster; nil in the keyspace `slots`.
-    /// - Returns: With one error for each command that the import needs and the node refuses.
+    /// - Returns: With one error for each reason why the import cannot use the node with this feed.
     func check(
-        _ node: SourceReport, databaseCount: Int?
+        _ node: SourceReport, _ feed: ChangeFeedKind, databaseCount: Int?
     ) async throws(ImportError) -> (abilities: SourceAbilities, refusals: [ImportError]) {
-        if let refusal = node.refusalAsSource { throw refusal }
-        return try await talk(to: node.address) { (conversation) throws(ImportError) in
+        try await talk(to: node.address) { (conversation) throws(ImportError) in
             try await SourcePermission.check(
-                node, databaseCount: databaseCount, ask: conversation.replies)
+                node, feed: feed, databaseCount: databaseCount, ask: conversation.replies)
         }
     }
 

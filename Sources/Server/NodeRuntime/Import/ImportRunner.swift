@@ -93,7 +93,8 @@ final class ImportRunner: KeyImports {
                 case .server, .sentinels:
                     guard let topology = SourceTopology(of: .keyImport(request)) else { break }
                     survey = try await ForeignClient(credentials, security, on: loop)
-                        .survey(topology, databaseCount: routes.databaseCount)
+                        .survey(
+                            topology, merges: request.merges, databaseCount: routes.databaseCount)
                 case .file(let name):
                     survey = try await SourceFile(name, on: disk)
                         .survey(databaseCount: routes.databaseCount)

@@ -2,6 +2,8 @@ import APIDocuments
 import ArgumentParser
 
 struct ImportCommand: ParsableCommand {
+    enum Feed: String, CaseIterable, ExpressibleByArgument { case tracking, replication }
+
     static let configuration = CommandConfiguration(
         commandName: "import",
         abstract: "(beta) Imports the keys of a running Redis or Valkey, or of its RDB files.",
@@ -60,6 +62,13 @@ struct ImportCommand: ParsableCommand {
     @Flag(name: .customLong("sentinel-tls"), help: "Connects to the sentinels over TLS.")
     var sentinelTLS = false
 
+    @Option(
+        help: """
+            How to follow new writes. The default is tracking, because the source counts \
+            replication as a replica. With --merge, the default is replication.
+            """)
+    var feed: Feed?
+
     @Flag(help: "Allows importing into a cluster that already contains keys.") var merge = false
     @Flag(help: "Allows an empty cluster with an eviction policy to evict keys that do not fit.")
     var allowEviction = false
@@ -99,6 +108,7 @@ struct ImportCommand: ParsableCommand {
     }
 
     private func validateFileOptions() throws {
+        guard feed == nil else { throw ValidationError("--feed cannot be combined with --file.") }
         guard !copy.cutover, !copy.verify else {
             throw ValidationError("--cutover and --verify cannot be combined with --file.")
         }
@@ -134,6 +144,7 @@ struct ImportCommand: ParsableCommand {
             password: try passwordFile.map(TextFile.secret), merge: merge, partial: partial,
             tls: tls ? true : nil)
         body.allow_eviction = allowEviction ? true : nil
+        body.feed = feed?.rawValue
         if !sentinel.isEmpty, let name = body.source.take() {
             body.sentinel = ImportSentinelDocument(
                 addresses: sentinel, name: name, username: sentinelUsername,
@@ -176,7 +187,7 @@ extension ImportPreviewDocument {
         let following: StyledText =
             switch feed {
             case "replication": "follow new writes through the source's replication stream"
-            case "tracking": "follow new writes with CLIENT TRACKING; the source refuses PSYNC"
+            case "tracking": "follow new writes with CLIENT TRACKING"
             case "none": "copy the keys only once; the source refuses PSYNC and CLIENT TRACKING"
             default: "follow new writes through \(Format.words(feed))"
             }
