@@ -60,6 +60,9 @@ package enum RDBType: UInt8, Sendable {
 
 /// The first byte of each record of an RDB file that is no key.
 enum RDBOpcode: UInt8 {
+    /// Hints of Redis Enterprise for the next key, with one length each.
+    case enterpriseIdleTime = 107
+    case enterpriseSlot = 121
     /// What modules attach to the next key. Valkey has the state of a slot import here.
     case keyMetadata = 0xF3
     case slotInfo, function

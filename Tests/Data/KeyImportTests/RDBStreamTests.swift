@@ -125,8 +125,8 @@ import Testing
         expect(.wrongChecksum, sample.bytes + [0xFF, 1, 2, 3, 4, 5, 6, 7, 8])
         expect(.damaged(offset: sample.bytes.count + 1), sample.bytes + [0, 0x90])
         expect(.tooLarge(offset: sample.bytes.count + 1), sample.bytes + [0, 0x80, 0x7F, 0, 0, 0])
-        // Modules and functions of release candidates, a record of Redis Enterprise, a later type.
-        for code: UInt8 in [6, 0xF6, 0x6B, 0x40] {
+        // Modules and functions of release candidates, a record of Dragonfly, a later type.
+        for code: UInt8 in [6, 0xF6, 0xDC, 0x40] {
             expect(.unknownRecord(code, offset: sample.bytes.count), sample.bytes + [code])
         }
         let valkey = RDBSample("VALKEY080").bytes

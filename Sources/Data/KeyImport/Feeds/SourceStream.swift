@@ -42,6 +42,8 @@ package final class SourceStream: ChangeFeed {
     private var earlierByteCount: Int?
     private var input = InputBytes()
     private var snapshot = RDBStream()
+    /// Of files only.
+    private var coverage = SlotCoverage()
     private var parser = RequestParser()
     private var database = 0
     private var acknowledgementDueAt = Instant.zero
@@ -177,13 +179,7 @@ package final class SourceStream: ChangeFeed {
                     }
                     return nil
                 }
-                switch item {
-                case .key(let key): return .key(key)
-                case .leftOut(let thing): return .leftOut(thing)
-                case .library(let code): return .libraries(.load([code], deletingOthers: false))
-                case .keyCount(let count): return .keyCount(count)
-                case .end: endSnapshot(before: mark)
-                }
+                if let event = take(item, before: mark) { return event }
             case .tail:
                 let count = (snapshotByteCount ?? 0) - snapshot.offset
                 guard count > RDBFile.paddingByteLimit || input.count >= count else { return nil }
@@ -215,14 +211,33 @@ package final class SourceStream: ChangeFeed {
         do { return try snapshot.next(from: &input) } catch { throw .rdb(error) }
     }
 
-    private func endSnapshot(before mark: [UInt8]) {
+    private func take(_ item: RDBStream.Item, before mark: [UInt8]) -> FeedEvent? {
+        switch item {
+        case .key(let key):
+            if isFile { coverage.add(key) }
+            return .key(key)
+        case .leftOut(let thing):
+            // A running server sends the rest after its snapshot.
+            return isFile || thing.incompleteness == nil ? .leftOut(thing) : nil
+        case .library(let code): return .libraries(.load([code], deletingOthers: false))
+        case .keyCount(let count): return .keyCount(count)
+        case .end: return endSnapshot(before: mark).map { .leftOut($0) }
+        }
+    }
+
+    /// - Returns: After the last file, the shards that the files lack.
+    private func endSnapshot(before mark: [UInt8]) -> LeftOut? {
+        coverage.endFile(isOfClusterNode: snapshot.isOfClusterNode)
         guard let earlier = earlierByteCount else {
             phase = isFile ? .tail : .mark(mark)
-            return
+            return coverage.missingShards
         }
         earlierByteCount = earlier + snapshot.offset
-        if earlierByteCount == snapshotByteCount { phase = .mark([]) }
         snapshot = RDBStream(databaseCount: databaseCount)
+        guard earlierByteCount == snapshotByteCount else { return nil }
+        phase = .mark([])
+        // A restore of some slots is an upload too. Its files are never marked.
+        return coverage.isOfCluster ? coverage.missingShards : nil
     }
 
     private func greet(_ line: String, awaited count: Int) throws(ImportError) {

@@ -93,6 +93,12 @@ extension RDBFile {
         return bytes + [RDBOpcode.database.rawValue, 0]
     }
 
+    /// Whether a file that begins with these bytes comes from ``init(now:libraries:)``. Other
+    /// servers name their version first.
+    package static func hasOwnHeader(_ bytes: [UInt8]) -> Bool {
+        bytes.starts(with: header(now: nil).dropLast(2) + field("redis-bits", Array("64".utf8)))
+    }
+
     /// `SELECTDB`: the keys of this database follow.
     package static func selection(of database: Database) -> [UInt8] {
         var bytes = [RDBOpcode.database.rawValue]

@@ -39,7 +39,8 @@ package enum RDBError: Error, Hashable, Sendable, CustomStringConvertible {
         case .unknownRecord(let code, let offset):
             """
             the RDB file contains a record of unknown type \(code) at byte \(offset); load the \
-            file into the server that wrote it, remove the module data, and import from that server
+            file into the server that wrote it, remove the data of modules and other extensions, \
+            and save it again
             """
         case .unreadableType(let type):
             """
@@ -88,6 +89,9 @@ package struct RDBStream: Sendable {
     private var checksum = CRC64()
     /// Bytes of the file that were read.
     package private(set) var offset = 0
+    /// Whether a record so far shows that a node of a cluster has written the file. Redis shows
+    /// that since 7.4, and Valkey since 8.0.
+    package private(set) var isOfClusterNode = false
     /// A collection that is not complete after so many bytes comes in chunks, except a stream.
     package var wholeByteLimit = Int.max
 
@@ -189,17 +193,36 @@ package struct RDBStream: Sendable {
             if storesDatabase, count <= Self.keyCountLimit { return .item(.keyCount(Int(count))) }
         case .expiryInMilliseconds: expiry = Self.expiry(at: try reader.time())
         case .expiryInSeconds: expiry = Self.expiry(at: try reader.integer(byteCount: 4) * 1_000)
-        case .auxiliaryField: return skip([.string, .string])
+        case .auxiliaryField: return try takeField(&reader)
         case .frequency: return skip([.bytes(1)])
-        case .idleTime: return skip([.length])
+        case .idleTime, .enterpriseIdleTime, .enterpriseSlot: return skip([.length])
         case .moduleData: return skip([.length, .moduleParts], leavingOut: LeftOut(.moduleData))
         case .function: return try takeLibrary(reader.rawString())
-        case .slotInfo: return skip([.length, .length, .length])
+        case .slotInfo:
+            isOfClusterNode = true
+            return skip([.length, .length, .length])
         case .keyMetadata where version >= RDBType.firstValkeyVersion:
-            return skip([.string, .each([.length, .length])])
+            return skip([.string, .each([.length, .length])], leavingOut: LeftOut(.slotImport))
         case .keyMetadata: return skip(RDBPart.keyMetadata, leavingOut: LeftOut(.moduleData))
         }
         return .nothing
+    }
+
+    /// Most auxiliary fields are statistics, replication state or cached scripts. Like the servers,
+    /// this skips every field that it does not know.
+    private mutating func takeField(_ reader: inout RDBReader) throws(ValuePayloadError) -> Result {
+        var nameReader = RDBReader(try reader.rawString())
+        switch String(decoding: try nameReader.string(), as: UTF8.self) {
+        case "aof-base", "aof-preamble":
+            var valueReader = RDBReader(try reader.rawString())
+            let isBase = try valueReader.string() != Array("0".utf8)
+            return isBase ? .item(.leftOut(LeftOut(.laterWrites))) : .nothing
+        case "keydb-subexpire-key": return skip([.string], leavingOut: LeftOut(.memberExpiry))
+        case "search-index": return skip([.string], leavingOut: LeftOut(.searchIndexes))
+        case "slot-info": isOfClusterNode = true
+        default: break
+        }
+        return skip([.string])
     }
 
     /// Servers read -1 as no expiry, and any other time up to 0 as past.

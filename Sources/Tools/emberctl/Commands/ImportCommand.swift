@@ -72,7 +72,8 @@ struct ImportCommand: ParsableCommand {
     @Flag(help: "Allows importing into a cluster that already contains keys.") var merge = false
     @Flag(help: "Allows an empty cluster with an eviction policy to evict keys that do not fit.")
     var allowEviction = false
-    @Flag(help: "Skips data that this cluster does not support.") var partial = false
+    @Flag(help: "Skips unsupported data, and accepts files that are only part of the data.")
+    var partial = false
 
     @Flag(
         help: """

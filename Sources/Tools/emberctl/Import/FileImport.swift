@@ -24,6 +24,10 @@ struct FileImport {
                 add(thing, of: part.file.path, hasDatabases: databaseCount != nil, to: &plan)
             }
         }
+        if let missing = upload.coverage.missingShards {
+            let name = paths.count == 1 ? paths[0] : "this set of files"
+            add(missing, of: paths[0], named: name, hasDatabases: false, to: &plan)
+        }
         if let duplicate = try upload.findDuplicate() { add(duplicate, to: &plan) }
         let libraries = try planLibraries(of: upload, with: client, in: &plan)
         var change = Change(start)
@@ -117,10 +121,16 @@ extension FileImport {
     }
 
     private func add(
-        _ thing: LeftOut, of path: String, hasDatabases: Bool, to plan: inout DryRunDocument
+        _ thing: LeftOut, of path: String, named name: String? = nil, hasDatabases: Bool,
+        to plan: inout DryRunDocument
     ) {
+        if let incompleteness = thing.incompleteness {
+            let message =
+                isPartial ? "the import will lack \(thing)" : "\(name ?? path) \(incompleteness)"
+            return addUnsupported(message, of: "file:\(path)", to: &plan)
+        }
         var message = "\(path) contains \(thing), which "
-        message += isPartial ? "will be skipped" : "this cluster cannot store"
+        message += isPartial ? "will be skipped" : "this cluster cannot store\(thing.advice)"
         message += thing.exampleNote
         if case .database(let number) = thing.kind, hasDatabases, number < 1_024 {
             message += "; to import them, run 'emberctl config set databases=\(number + 1)'"

@@ -31,6 +31,7 @@ struct FileUpload: Upload {
     private(set) var expiredCount = 0
     /// The sources of the function libraries, each once, in the order of their last appearance.
     private(set) var libraries: [[UInt8]] = []
+    private(set) var coverage = SlotCoverage()
     private let databaseCount: Int?
     private let now = NodeClock.wallMilliseconds()
     private var memory = SlotMemory()
@@ -101,7 +102,7 @@ struct FileUpload: Upload {
         var part = Part(file: file)
         var checksum = checksum
         let earlierMemory = memory.total
-        let end = try file.scan(databaseCount: databaseCount) { item in
+        let parser = try file.scan(databaseCount: databaseCount) { item in
             switch item {
             case .key(let key): try count(key, in: &part)
             case .leftOut(let thing): part.leftOut.note(thing)
@@ -113,6 +114,8 @@ struct FileUpload: Upload {
         } copy: { piece in
             piece.withUnsafeBytes { checksum.add($0) }
         }
+        let end = parser.offset
+        coverage.endFile(isOfClusterNode: parser.isOfClusterNode)
         if let appended = try file.appendedData(behind: end) { part.leftOut.append(appended) }
         part.byteCount = end
         part.memoryByteCount = memory.total - earlierMemory
@@ -121,6 +124,7 @@ struct FileUpload: Upload {
     }
 
     private mutating func count(_ key: ImportedKey, in part: inout Part) throws {
+        coverage.add(key)
         guard !hasExpired(key) else {
             expiredCount += 1
             return

@@ -71,12 +71,12 @@ final class LocalRDBFile {
     ///   - databaseCount: Of the cluster; nil in the keyspace `slots`.
     ///   - visit: Gets each item, before the file is known to be good.
     ///   - copy: Gets each piece of the file likewise.
-    /// - Returns: The offset at which the RDB data ends.
+    /// - Returns: The parser, whose offset is the end of the RDB data.
     @discardableResult
     func scan(
         databaseCount: Int?, visit: (RDBStream.Item) throws -> Void,
         copy: ([UInt8]) -> Void = { _ in }
-    ) throws -> Int {
+    ) throws -> RDBStream {
         let bar = ProgressBar()
         var parser = RDBStream(databaseCount: databaseCount)
         var input = InputBytes()
@@ -86,7 +86,7 @@ final class LocalRDBFile {
             copy(piece)
             input.append(piece)
             while let item = try next(of: &parser, from: &input) {
-                if item == .end { return parser.offset }
+                if item == .end { return parser }
                 try visit(item)
             }
             bar.show("checking \(path)", bytes: start + piece.count, of: byteCount)
