@@ -13,9 +13,9 @@ extension Backup {
         static let configuration = CommandConfiguration(
             abstract: "(beta) Converts a backup to RDB files. Works without a running cluster.",
             discussion: """
-                The files are not encrypted, and redis-server can load them. With a backup ID, the \
-                command reads the archive directly, using the same AWS_ variables and credential \
-                files as a node.
+                The files are not encrypted, and redis-server can load them. The command warns if \
+                Valkey or an older Redis cannot. With a backup ID, it reads the archive directly, \
+                using the same AWS_ variables and credential files as a node.
                 """)
 
         @Argument(
@@ -36,16 +36,22 @@ extension Backup {
                 ? try PartsBackup.find(backup, in: archive.location())
                 : try archive.keys.backup(in: backup)
             let store = try archive.keys.location(of: directory).store
-            let manifest = try BackupWriter.write(to: directory) { try write(source, to: store) }
-            try BackupSummary(manifest, in: directory).show(as: options.output, "Exported")
+            var needs = LoadRequirements()
+            let manifest = try BackupWriter.write(to: directory) {
+                try write(source, to: store, noting: &needs)
+            }
+            var summary = BackupSummary(manifest, in: directory)
+            summary.warnings = needs.warnings.isEmpty ? nil : needs.warnings
+            try summary.show(as: options.output, "Exported")
         }
 
-        private func write(_ source: any SavedBackup, to store: any ObjectStore) throws
-            -> BackupManifest
-        {
+        private func write(
+            _ source: any SavedBackup, to store: any ObjectStore,
+            noting needs: inout LoadRequirements
+        ) throws -> BackupManifest {
             var manifest = source.manifest
             let state = try manifest.snapshot.saved(wasClosed: false).decoded()
-            manifest.files = try copyFiles(of: source, to: store)
+            manifest.files = try copyFiles(of: source, to: store, noting: &needs)
             manifest.byte_count = manifest.files.reduce(0) { $0 + $1.byte_count }
             let libraries = state.functions.libraries.map(\.code)
             let text = try manifest.encoded()
@@ -58,14 +64,16 @@ extension Backup {
             return manifest
         }
 
-        private func copyFiles(of source: any SavedBackup, to store: any ObjectStore) throws
-            -> [BackupManifest.File]
-        {
+        private func copyFiles(
+            of source: any SavedBackup, to store: any ObjectStore,
+            noting needs: inout LoadRequirements
+        ) throws -> [BackupManifest.File] {
             var files: [BackupManifest.File] = []
             var upload: (any ObjectUpload)?
             var pending: [UInt8] = []
             var end: [UInt8] = []
-            try source.verify(as: "exporting") { _ in
+            try source.verify(as: "exporting") { key in
+                needs.add(key)
             } copy: { file, piece in
                 if files.last?.name != file.name {
                     files.append(file)

@@ -264,6 +264,8 @@ struct BackupSummary: Encodable {
     let shards: [Shard]
     let unassigned_slots: [SlotRangeDocument]
     let users: [String]
+    /// Why other servers may not load exported files. Missing if there is no such reason.
+    var warnings: [String]?
 
     init(_ manifest: BackupManifest, in directory: String) {
         self.directory = directory
@@ -310,6 +312,7 @@ struct BackupSummary: Encodable {
                 \(Format.slots(unassigned_slots)), which were closed or had no owner
                 """)
         }
+        for warning in warnings ?? [] { lines.append("\("warning:", .yellow) \(warning)") }
         try output.print(self) { lines }
     }
 }
