@@ -6,6 +6,9 @@ package struct ImportAddress: Hashable, Sendable {
     package let port: UInt16
     /// Set for nodes of this cluster. For other servers, the job's request decides.
     package let usesTLS: Bool
+    /// The host name that a node of a Redis Cluster announces, also if its clients get the IP
+    /// address. Its certificate may be for that name. It does not tell two addresses apart.
+    package internal(set) var announcedName: String?
     /// Set if the server is this process.
     fileprivate var local: LocalListener?
 
@@ -19,6 +22,16 @@ package struct ImportAddress: Hashable, Sendable {
         self.host = host
         self.port = port
         self.usesTLS = usesTLS
+    }
+
+    package static func == (one: ImportAddress, other: ImportAddress) -> Bool {
+        one.host == other.host && one.port == other.port && one.usesTLS == other.usesTLS
+            && one.local == other.local
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(host)
+        hasher.combine(port)
     }
 }
 

@@ -38,7 +38,8 @@ public enum ClusterError: Error, Hashable, Sendable {
     case joining(target: ClusterID)
     /// This node is not joining another cluster, so there is nothing to cancel.
     case notJoining
-    /// No answer from an address that the caller named.
+    /// No answer from an address that the caller named. The text is only shown. An import or an
+    /// export appends the cause to it, because the stored form has no field for that.
     case unreachable(address: String)
     /// A stream to the bus address could not be opened, for this reason.
     case notReached(bus: String, ReachFailure)

@@ -239,7 +239,8 @@ final class TrustList: @unchecked Sendable {
             (GNUTLS_CERT_INSECURE_ALGORITHM, "has a weak key or signature"),
         ]
         for (fault, reason) in reasons where faults & fault.rawValue != 0 {
-            return TLSError("the certificate \(reason)")
+            let isUnknown = fault == GNUTLS_CERT_SIGNER_NOT_FOUND
+            return TLSError("the certificate \(reason)", cause: isUnknown ? .unknownCA : .other)
         }
         return TLSError("the certificate is not trusted")
     }

@@ -189,12 +189,26 @@ package final class TLSHandler: ChannelDuplexHandler {
         if code == GNUTLS_E_FATAL_ALERT_RECEIVED,
             let name = gnutls_alert_get_name(gnutls_alert_get(session.handle))
         {
-            error = TLSError("TLS alert from the peer: \(String(cString: name))")
+            error = TLSError(
+                "TLS alert from the peer: \(String(cString: name))",
+                cause: isOwnCertificateRefused ? .clientCertificate : .other)
         }
         sendsAtOnce = true
         gnutls_alert_send_appropriate(session.handle, code)
         sendsAtOnce = false
         fail(error, context)
+    }
+
+    /// Whether the server's last alert is about this client's certificate. TLS 1.2 has no alert of
+    /// its own for a missing one.
+    private var isOwnCertificateRefused: Bool {
+        let alerts = [
+            GNUTLS_A_CERTIFICATE_REQUIRED, GNUTLS_A_HANDSHAKE_FAILURE, GNUTLS_A_UNKNOWN_CA,
+            GNUTLS_A_BAD_CERTIFICATE, GNUTLS_A_UNSUPPORTED_CERTIFICATE,
+            GNUTLS_A_CERTIFICATE_EXPIRED, GNUTLS_A_CERTIFICATE_UNKNOWN,
+        ]
+        return !isServer && gnutls_certificate_client_get_request_status(session.handle) != 0
+            && alerts.contains(gnutls_alert_get(session.handle))
     }
 
     // MARK: Turns

@@ -65,6 +65,8 @@ extension BlockerDocument {
             to promote a replica without contacting the primary, run 'emberctl failover --mode \
             forced'
             """
+        // The message about a foreign server has its own advice.
+        case .nodeUnreachable? where message.contains("the TLS connection failed"): nil
         case .nodeUnreachable? where message.contains("the certificate"):
             "the nodes verify each other's certificates for this operation; replace them first"
         case .nodeUnreachable?:

@@ -42,6 +42,33 @@ import Testing
         #expect(topology.primaries.count == 2 && topology.report(of: address(1)) == nil)
     }
 
+    @Test func `nodes have the endpoints that their clients get`() throws {
+        func addresses(_ endpoint: String?, others: String) throws -> [ImportAddress] {
+            func text(_ text: String?) -> Reply { .bulk(text.map { Array($0.utf8) }) }
+            let node = Reply.list([
+                text(endpoint), .integer(1), text("aa"), .list([text(others), text("x")]),
+            ])
+            var found = try report(1, "role:master")
+            try found.add(
+                nodes: """
+                    aa 10.0.0.1:1@11,one myself,master - 0 1 2 connected 0-16383
+                    bb 10.0.0.2:2@12,two,shard-id=7 master - 0 1 3 connected
+                    cc 10.0.0.3:3@13,,shard-id=8 slave aa 0 1 2 connected
+                    """, slots: .list([.list([.integer(0), .integer(16_383), node])]))
+            return found.nodes.compactMap(\.address)
+        }
+        #expect(try addresses("one", others: "ip").map(\.host) == ["one", "two", "10.0.0.3"])
+        #expect(try addresses(nil, others: "ip").map(\.host) == ["h", "h", "h"])
+        let plain = try addresses("10.0.0.1", others: "hostname")
+        #expect(plain.map(\.announcedName) == ["one", "two", nil])
+        #expect(plain.first == ImportAddress(host: "10.0.0.1", port: 1))
+    }
+
+    @Test func `the error of a job says why a server was not reached`() {
+        let error = ImportError.notReached(address(1), "connection refused")
+        #expect("\(error.clusterError(isOfUpload: false))".hasSuffix("h:1: connection refused"))
+    }
+
     @Test func `a source is not complete while an owner of slots has no address`() throws {
         let own = "aa h:1@17001 myself,master - 0 1 2 connected 0-99"
         let lost = "\nbb :0@0 master,fail,noaddr - 0 1 1 disconnected 100-16383"

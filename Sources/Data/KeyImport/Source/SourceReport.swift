@@ -198,23 +198,48 @@ package struct SourceReport: Sendable {
 
     // MARK: Cluster
 
+    /// Whether its clients may get other endpoints than the IP addresses in `CLUSTER NODES`.
+    package var hasEndpointTypes: Bool { version >= (7, 0) && emberNode == nil }
+
     /// Adds the reply to `CLUSTER NODES`.
-    package mutating func add(nodes text: String) throws(ImportError) {
+    ///
+    /// - Parameter slots: The reply to `CLUSTER SLOTS`. Without one, nodes have their IP addresses.
+    package mutating func add(nodes text: String, slots: Reply? = nil) throws(ImportError) {
+        let type = slots.map { EndpointType(slots: $0) } ?? .ip
         let lines = text.split(whereSeparator: \.isNewline)
         guard lines.count <= Self.nodeLimit else { throw .protocolBroken }
-        for line in lines { nodes.append(try node(line.split(separator: " "))) }
+        for line in lines { nodes.append(try node(line.split(separator: " "), type)) }
+    }
+
+    /// Where clients reach a node.
+    ///
+    /// - Parameter word: `ip:port@bus`, and since Redis 7 `,name` and further `,field=value`.
+    private func endpoint(
+        in word: Substring, _ type: EndpointType
+    ) throws(ImportError) -> ImportAddress? {
+        let authority = word.prefix { $0 != "@" }
+        guard let colon = authority.lastIndex(of: ":") else { throw .protocolBroken }
+        let field = word.split(separator: ",", omittingEmptySubsequences: false).dropFirst().first
+        let name = field.flatMap { $0.contains("=") ? nil : NodeAddress.host(String($0)) }
+        // A node that has met no other does not know its own host.
+        let ip = colon == authority.startIndex ? address.host : String(authority[..<colon])
+        let host =
+            switch type {
+            case .ip: ip
+            case .hostname: name ?? ip
+            case .askedHost: address.host
+            }
+        var endpoint = ImportAddress(host[...], authority[colon...].dropFirst())
+        endpoint?.announcedName = name
+        return endpoint
     }
 
     /// - Parameter words: id, host:port@bus, flags, primary, ping, pong, epoch, link, slots.
-    private func node(_ words: [Substring]) throws(ImportError) -> Node {
+    private func node(_ words: [Substring], _ type: EndpointType) throws(ImportError) -> Node {
         guard words.count >= 8, let epoch = UInt64(words[6]) else { throw .protocolBroken }
-        let authority = words[1].prefix { $0 != "@" }
-        guard let colon = authority.lastIndex(of: ":") else { throw .protocolBroken }
         let flags = words[2].split(separator: ",")
-        // A node that has met no other does not know its own host.
-        let host = colon == authority.startIndex ? address.host[...] : authority[..<colon]
         var node = Node(
-            id: words[0], address: ImportAddress(host, authority[colon...].dropFirst()),
+            id: words[0], address: try endpoint(in: words[1], type),
             isSelf: flags.contains("myself"), isPrimary: flags.contains("master"),
             hasFailed: flags.contains("fail"), epoch: epoch)
         for word in words[8...] {

@@ -15,6 +15,7 @@ struct Conversation: Sendable {
 
     private let address: ImportAddress
     private let channel: any Channel
+    private let tls: OutgoingTLS?
     /// How long each answer may take.
     private let timeout: Duration
     /// Why the connection has ended. A handshake can fail before the first question.
@@ -37,9 +38,9 @@ struct Conversation: Sendable {
                 }
             }.connect(host: address.socket.host, port: Int(address.socket.port)).get()
             conversation = Conversation(
-                address: address, channel: channel, timeout: timeout, failure: failure)
+                address: address, channel: channel, tls: tls, timeout: timeout, failure: failure)
         } catch {
-            throw .notReached(address, importReason(of: error))
+            throw .notReached(address, importReason(of: error, tls))
         }
         if let credentials {
             do throws(ImportError) {
@@ -94,7 +95,7 @@ struct Conversation: Sendable {
             promise.fail(failure.withLockedValue { $0 } ?? error)
         }
         do { return try await promise.futureResult.get() } catch {
-            throw error as? ImportError ?? .notReached(address, importReason(of: error))
+            throw error as? ImportError ?? .notReached(address, importReason(of: error, tls))
         }
     }
 
@@ -156,8 +157,9 @@ struct Conversation: Sendable {
 }
 
 /// A short text for the operator.
-func importReason(of error: any Error) -> String {
-    if error is ImportError || error is TLSError { return "\(error)" }
+func importReason(of error: any Error, _ tls: OutgoingTLS?) -> String {
+    if let tls, let error = error as? TLSError { return tls.reason(for: error) }
+    if error is ImportError { return "\(error)" }
     if case ChannelError.eof = error { return "the connection was closed" }
     return switch ReachFailure(error) {
     case .refused: "connection refused"

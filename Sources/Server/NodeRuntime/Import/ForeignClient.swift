@@ -14,6 +14,9 @@ final class ForeignClient: Sendable {
     /// Connections of earlier rounds that nobody uses now.
     private let idle = Mutex<[ImportAddress: Conversation]>([:])
 
+    /// The nodes that have refused `CLUSTER SLOTS`. Asking again would fill their ACL log.
+    private let withoutSlots = Mutex<Set<ImportAddress>>([])
+
     /// A silent node delays a round by so much.
     static let pollTimeout = Duration.seconds(2)
     /// From a seed to the members of its cluster, or along replicas to their primary.
@@ -121,9 +124,28 @@ final class ForeignClient: Sendable {
             var report = try SourceReport(
                 of: address, info: await conversation.ask("INFO").text ?? "")
             if report.isCluster {
-                try report.add(nodes: await conversation.ask("CLUSTER", "NODES").text ?? "")
+                let nodes = try await conversation.ask("CLUSTER", "NODES").text ?? ""
+                let slots = try await self.slots(of: report, conversation)
+                try report.add(nodes: nodes, slots: slots)
             }
             return report
+        }
+    }
+
+    /// The reply to `CLUSTER SLOTS`; nil if the node refuses it, or if it says nothing new.
+    private func slots(
+        of node: SourceReport, _ conversation: Conversation
+    ) async throws(ImportError) -> Reply? {
+        let address = node.address
+        guard node.hasEndpointTypes, !withoutSlots.withLock({ $0.contains(address) }) else {
+            return nil
+        }
+        do throws(ImportError) {
+            return try await conversation.ask("CLUSTER", "SLOTS")
+        } catch {
+            guard case .refused = error else { throw error }
+            withoutSlots.withLock { _ = $0.insert(address) }
+            return nil
         }
     }
 

@@ -15,6 +15,7 @@ final class ImportConnection: ChannelInboundHandler {
 
     /// Nil when nobody listens any more.
     private var report: ((Event) -> Void)?
+    private let tls: OutgoingTLS?
     private var context: ChannelHandlerContext?
     private var reason = "the connection was closed"
 
@@ -22,14 +23,17 @@ final class ImportConnection: ChannelInboundHandler {
     /// How long sent bytes may stay without an acknowledgement, in milliseconds.
     private static let userTimeout = 10_000
 
-    private init(_ report: @escaping (Event) -> Void) { self.report = report }
+    private init(_ tls: OutgoingTLS?, _ report: @escaping (Event) -> Void) {
+        self.tls = tls
+        self.report = report
+    }
 
     /// - Parameter resolver: Nil for that of the system.
     static func open(
         _ address: ImportAddress, tls: OutgoingTLS?, on loop: any EventLoop,
         resolver: (any Resolver & Sendable)? = nil, report: @escaping (Event) -> Void
     ) -> ImportConnection {
-        let connection = ImportConnection(report)
+        let connection = ImportConnection(tls, report)
         let bound = NIOLoopBound(connection, eventLoop: loop)
         ClientBootstrap(group: loop)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
@@ -41,14 +45,14 @@ final class ImportConnection: ChannelInboundHandler {
             .connectTimeout(.seconds(5))
             .resolver(resolver)
             .connect(host: address.socket.host, port: Int(address.socket.port))
-            .flatMapThrowing { try bound.value.adopt($0, tls) }
-            .whenFailure { bound.value.end(importReason(of: $0)) }
+            .flatMapThrowing { try bound.value.adopt($0) }
+            .whenFailure { bound.value.end(importReason(of: $0, tls)) }
         return connection
     }
 
     /// A host with several addresses gets a channel for each attempt. Only the one that has
     /// connected gets this handler.
-    private func adopt(_ channel: any Channel, _ tls: OutgoingTLS?) throws {
+    private func adopt(_ channel: any Channel) throws {
         guard let report else { return channel.close(promise: nil) }
         do {
             try tls?.secure(channel)
@@ -86,7 +90,7 @@ final class ImportConnection: ChannelInboundHandler {
     func channelInactive(context: ChannelHandlerContext) { end(reason) }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        reason = importReason(of: error)
+        reason = importReason(of: error, tls)
         context.close(promise: nil)
     }
 

@@ -31,17 +31,22 @@ struct ImportSecurity: Sendable {
     }
 
     /// A Redis Cluster names its nodes by address, and their certificates seldom do. So the host
-    /// that the operator has named counts for all of them. The same holds for sentinels.
+    /// that the operator has named counts for all of them. The same holds for sentinels. The
+    /// name that a node announces counts for that node.
     func toForeign(_ address: ImportAddress) -> OutgoingTLS? {
         namedHosts.map { named in
-            OutgoingTLS(
-                context: context, hosts: [address.host] + named.filter { $0 != address.host })
+            var hosts = [address.host]
+            for host in named + [address.announcedName].compactMap({ $0 })
+            where !hosts.contains(host) {
+                hosts.append(host)
+            }
+            return OutgoingTLS(context: context, hosts: hosts, isForeign: true)
         }
     }
 
     func toSentinel(_ address: ImportAddress) -> OutgoingTLS? {
         sentinels?.usesTLS == true
-            ? OutgoingTLS(context: context, hosts: [address.host]) : nil
+            ? OutgoingTLS(context: context, hosts: [address.host], isForeign: true) : nil
     }
 }
 
@@ -49,6 +54,25 @@ struct ImportSecurity: Sendable {
 struct OutgoingTLS: Sendable {
     let context: TLSContext
     let hosts: [String]
+    /// Whether the server is the other side of an import or an export.
+    var isForeign = false
+
+    /// Why the connection has failed. For a foreign server, also what to do.
+    func reason(for error: TLSError) -> String {
+        guard isForeign else { return "\(error)" }
+        let advice =
+            switch error.cause {
+            case .unknownCA:
+                "start this node with that CA's certificate in --tls-outgoing-ca-cert-file"
+            case .clientCertificate:
+                """
+                the server demands a client certificate from a CA that it trusts; start this node \
+                with one in --tls-client-cert-file and --tls-client-key-file
+                """
+            case .other: "check the server's certificate, and that this is its TLS port"
+            }
+        return "the TLS connection failed: \(error); \(advice)"
+    }
 
     /// Must be called on the channel's event loop, before other handlers are added.
     func secure(_ channel: any Channel) throws {
