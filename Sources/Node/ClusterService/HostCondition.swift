@@ -28,6 +28,9 @@ package struct HostCondition: Hashable, Sendable {
         /// Whether this node has applied the cluster-wide parameters, so that `CONFIG GET` shows
         /// them. Reported only if the cluster has had some.
         case parameters
+        /// Whether the data directory is free of a `dump.rdb` that the node did not write. Reported
+        /// only once there has been one.
+        case dumpFile = "dump_file"
 
         /// Whether new clients cannot connect while the check fails, so that the cluster is not
         /// healthy.

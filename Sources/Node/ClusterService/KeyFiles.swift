@@ -51,14 +51,22 @@ package enum KeyFilesError: Error, Hashable, Sendable {
 package protocol KeyFiles: Sendable {
     var status: SaveStatus { get }
 
-    /// Why no file can be begun now; nil if one can.
+    /// Why ``save()`` cannot begin now; nil if it can.
     var blocker: KeyFilesError? { get }
 
-    /// Replaces `dump.rdb` in the data directory. Returns when the file is durable.
+    /// Tells the operator of a `dump.rdb` that this node did not write. Blocks on the disk.
+    func checkDump()
+
+    /// Replaces the node's own `dump.rdb` in the data directory. Returns when the file is durable.
     func save() async throws(KeyFilesError)
 
     /// Makes a temporary RDB file for one reader. It is removed when the reader releases it.
     func copy() async throws(KeyFilesError) -> any KeyFile
+}
+
+extension KeyFiles {
+    /// Without a directory there is nothing to check.
+    package func checkDump() {}
 }
 
 /// A file that does not change any more.

@@ -39,8 +39,11 @@ extension DataDirectory {
 
     /// Logs once when the path leads to another directory. The node continues in the directory that
     /// it has open, even if that was moved.
+    ///
+    /// - Parameter checkFiles: Is called at each interval, and may block.
     package func watch(
-        every interval: Duration = .seconds(5), on published: PublishedState, log: Logger
+        every interval: Duration = .seconds(5), on published: PublishedState, log: Logger,
+        checkFiles: @escaping @Sendable () -> Void = {}
     ) async throws {
         published.report(
             HostCondition(
@@ -48,6 +51,7 @@ extension DataDirectory {
                 "the data directory is at its configured path"))
         // The check may block on a faulty file system, so it runs on a thread for blocking work.
         while try await NIOThreadPool.singleton.runIfActive({ self.isInPlace }) {
+            try await NIOThreadPool.singleton.runIfActive(checkFiles)
             try await Task.sleep(for: interval)
         }
         published.report(

@@ -1,6 +1,7 @@
 // Files for Redis' tools, in the data directory:
 //
 //   dump.rdb          the last SAVE or BGSAVE
+//   .ember-dump       which dump.rdb is the node's own (`DumpFile`)
 //   .ember-sync-N     for one client of SYNC, while it reads
 
 import ClusterEngine
@@ -20,7 +21,10 @@ extension DataDirectory {
         of keyspace: EmbeddedKeyspace<some PartitionAccess & Sendable>,
         following published: PublishedState, log: Logger
     ) throws(DiskError) -> any KeyFiles {
-        try RDBFiles(keyspace, on: root, log: log) { published.view.functions }
+        let dump = DumpFile(on: root, boot: published.view.boot.epoch, log: log) {
+            published.report($0)
+        }
+        return try RDBFiles(keyspace, on: root, dump, log: log) { published.view.functions }
     }
 }
 
@@ -39,6 +43,7 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
 
     private let keyspace: EmbeddedKeyspace<Partitions>
     private let disk: Storage
+    private let dump: DumpFile<Storage>
     private let log: Logger
     private let functions: @Sendable () -> FunctionTable
     private let saved = Mutex(SaveStatus(lastSuccess: NodeClock.wallMilliseconds() / 1_000))
@@ -46,11 +51,13 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
 
     /// Removes copies that an earlier process has left.
     init(
-        _ keyspace: EmbeddedKeyspace<Partitions>, on disk: Storage, log: Logger,
+        _ keyspace: EmbeddedKeyspace<Partitions>, on disk: Storage, _ dump: DumpFile<Storage>,
+        log: Logger,
         functions: @escaping @Sendable () -> FunctionTable = { FunctionTable() }
     ) throws(DiskError) {
         self.keyspace = keyspace
         self.disk = disk
+        self.dump = dump
         self.log = log
         self.functions = functions
         for name in try disk.list() where Self.isCopy(name) { try disk.remove(name) }
@@ -58,7 +65,11 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
 
     var status: SaveStatus { saved.withLock { $0 } }
 
-    var blocker: KeyFilesError? {
+    var blocker: KeyFilesError? { writeBlocker ?? dump.blocker }
+
+    func checkDump() { dump.check() }
+
+    private var writeBlocker: KeyFilesError? {
         if !keyspace.isWhole { return .loading }
         return hasRoom(for: 0) ? nil : .noRoom
     }
@@ -77,11 +88,15 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
         guard isFirst else { throw .isSaving }
         let changeCount = keyspace.changeCount()
         let result = await onThread { [self] () throws(KeyFilesError) in
-            try write("dump.rdb.tmp")
-            try onDisk { () throws(DiskError) in
-                try disk.flush("dump.rdb.tmp")
-                try disk.rename("dump.rdb.tmp", to: "dump.rdb")
-                try disk.flushDirectory()
+            if let blocker { throw blocker }
+            let name = "dump.rdb.tmp"
+            try write(name)
+            do throws(KeyFilesError) {
+                try onDisk { () throws(DiskError) in try disk.flush(name) }
+                try dump.replace(with: name)
+            } catch {
+                try? disk.remove(name)
+                throw error
             }
         }
         saved.withLock { status in
@@ -109,7 +124,7 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
     @discardableResult
     private func write(_ name: String) throws(KeyFilesError) -> Int {
         let loadCount = keyspace.loadCount
-        if let blocker { throw blocker }
+        if let writeBlocker { throw writeBlocker }
         do throws(KeyFilesError) {
             try onDisk { () throws(DiskError) in try disk.create(name) }
             var file = RDBFile(
@@ -129,11 +144,22 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
             try onDisk { () throws(DiskError) in try disk.truncate(name, to: size) }
             // Meanwhile the node may have given up its keys to copy those of a primary.
             guard keyspace.loadCount == loadCount else { throw .loading }
+            warnOfRequirements()
             return size
         } catch {
             try? disk.remove(name)
             throw error
         }
+    }
+
+    /// The replies of Redis to these commands have no room for a warning.
+    private func warnOfRequirements() {
+        let hasDatabases = keyspace.hasKeys(outside: .slots)
+        let now = NodeClock.wallMilliseconds()
+        let last = hasDatabases ? keyspace.databaseStatistics(now: now).last?.database : nil
+        let needs = LoadRequirements(
+            hasExpiringFields: keyspace.expiringHashCount() > 0, highestDatabase: last?.index ?? 0)
+        for warning in needs.warnings { log.warning("\(warning)") }
     }
 
     private func write(at offset: Int, of name: String, _ bytes: [UInt8]) throws(KeyFilesError) {
@@ -183,7 +209,7 @@ private final class CopyCount: Sendable {
     }
 }
 
-private func onDisk<Value>(
+func onDisk<Value>(
     _ operation: () throws(DiskError) -> Value
 ) throws(KeyFilesError) -> Value {
     do throws(DiskError) {

@@ -250,7 +250,11 @@ struct Node {
                 group.addTask { try? await certificates.run(reloadingEvery: interval) }
             }
             if let systemd { group.addTask { await SystemdNotifier.run(systemd, for: service) } }
-            group.addTask { try? await runtime.directory.watch(on: runtime.published, log: log) }
+            group.addTask {
+                try? await runtime.directory.watch(on: runtime.published, log: log) {
+                    service.keyFiles.checkDump()
+                }
+            }
             group.addTask {
                 try? await Task.sleep(for: Self.startTime)
                 if !Task.isCancelled { ProgramText.release() }

@@ -1,4 +1,5 @@
 import ClusterService
+import DurableLog
 import EmberCluster
 import Keyspace
 import RESPAdapter
@@ -19,7 +20,70 @@ import Testing
     init() throws {
         folder = try TemporaryDirectory()
         disk = ScriptedDisk(try FileDisk("node", in: folder))
-        files = try RDBFiles(keyspace, on: disk, log: quietLog)
+        let dump = DumpFile(on: disk, boot: 1, log: quietLog) { _ in }
+        files = try RDBFiles(keyspace, on: disk, dump, log: quietLog)
+    }
+
+    /// The files as a later process on the same directory has them.
+    private func restart(
+        boot: UInt64, report: @escaping @Sendable (HostCondition) -> Void = { _ in }
+    ) throws -> any KeyFiles {
+        let dump = DumpFile(on: disk, boot: boot, log: quietLog, report: report)
+        return try RDBFiles(keyspace, on: disk, dump, log: quietLog)
+    }
+
+    /// A file of this release or of an earlier one, which this node has not written.
+    private var emberFile: [UInt8] {
+        var bytes = Array("REDIS0010".utf8) + [0xFA, 10]
+        bytes += Array("redis-bits".utf8) + [0xC0, 64, 0xFE, 0, 0xFF]
+        return bytes + [1, 2, 3, 4, 5, 6, 7, 8]
+    }
+
+    @Test func `a foreign dump is reported and never replaced`() async throws {
+        let redis = Array("REDIS0011\u{FA}redis-ver and more".utf8)
+        let reports = Mutex<[Bool]>([])
+        let files = try restart(boot: 2) { report in reports.withLock { $0.append(report.isWell) } }
+        for foreign in [redis, emberFile, []] {
+            try await files.save()
+            files.checkDump()
+            try folder.write(foreign, to: "node/dump.rdb")
+            files.checkDump()
+            files.checkDump()
+            let blocker = try #require(files.blocker)
+            #expect("\(blocker)".contains("emberctl import --file"))
+            await #expect(throws: blocker) { try await files.save() }
+            _ = try await files.copy()
+            #expect(try folder.bytes(of: "node/dump.rdb") == foreign)
+            try disk.remove("dump.rdb")
+        }
+        #expect(reports.withLock { $0 } == [false, true, false, true, false])
+    }
+
+    @Test func `a dump that arrives during a save is kept`() async throws {
+        disk.beforeWrite.withLock { [folder] in
+            $0 = { try? folder.write([1, 2, 3], to: "node/dump.rdb") }
+        }
+        await #expect(throws: KeyFilesError.self) { try await files.save() }
+        #expect(try folder.bytes(of: "node/dump.rdb") == [1, 2, 3])
+        #expect(try folder.names(in: "node") == [".ember-dump", "dump.rdb"])
+    }
+
+    @Test func `a node knows its own dump after a restart, and that of an earlier release`()
+        async throws
+    {
+        try await files.save()
+        #expect(try restart(boot: 2).blocker == nil)
+        try folder.write(emberFile, to: "node/dump.rdb")
+        #expect(try restart(boot: 3).blocker != nil)
+        // An earlier release has run as boot 4, after a downgrade.
+        #expect(try restart(boot: 5).blocker == nil)
+        // Only earlier releases have run so far.
+        try disk.remove(".ember-dump")
+        #expect(try restart(boot: 6).blocker == nil)
+        try await restart(boot: 7).save()
+        // A new node has written nothing.
+        try disk.remove(".ember-dump")
+        #expect(try restart(boot: 1).blocker != nil)
     }
 
     @Test func `no file is begun in the space that is kept for the log`() async throws {
@@ -31,7 +95,7 @@ import Testing
         #expect(!files.status.hasSucceeded)
         disk.leave(200 << 20)
         try await files.save()
-        #expect(try folder.names(in: "node") == ["dump.rdb"])
+        #expect(try folder.names(in: "node") == [".ember-dump", "dump.rdb"])
     }
 
     @Test func `a part of a primary's keys is not saved`() async throws {
@@ -76,9 +140,9 @@ import Testing
         let foreign = ["copy-1.rdb", "copy-of-prod.rdb"]
         for name in foreign { try folder.write([1], to: "node/\(name)") }
         let left = try await files.copy()
-        #expect(try folder.names(in: "node").count == 3)
-        _ = try RDBFiles(keyspace, on: disk, log: quietLog)
-        #expect(try folder.names(in: "node") == foreign)
+        #expect(try folder.names(in: "node").count == 4)
+        _ = try restart(boot: 2)
+        #expect(try folder.names(in: "node") == [".ember-dump"] + foreign)
         #expect(try folder.bytes(of: "node/copy-1.rdb") == [1])
         withExtendedLifetime(left) {}
     }
@@ -98,6 +162,6 @@ import Testing
         copies.removeLast()
         copies.append(try await files.copy())
         copies = []
-        #expect(try folder.names(in: "node") == [])
+        #expect(try folder.names(in: "node") == [".ember-dump"])
     }
 }

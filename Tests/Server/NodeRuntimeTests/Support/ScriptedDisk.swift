@@ -48,6 +48,11 @@ final class ScriptedDisk: Disk, Sendable {
     func read(_ name: String, from offset: Int, count: Int) throws(DiskError) -> [UInt8] {
         try disk.read(name, from: offset, count: count)
     }
+    func readConcurrently(
+        _ name: String, from offset: Int, count: Int
+    ) throws(DiskError) -> [UInt8] {
+        try disk.readConcurrently(name, from: offset, count: count)
+    }
     func create(_ name: String) throws(DiskError) { try disk.create(name) }
     func write(_ bytes: [UInt8], to name: String, at offset: Int) throws(DiskError) {
         beforeWrite.withLock { $0 }?()
