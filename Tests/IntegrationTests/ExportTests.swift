@@ -47,10 +47,16 @@ extension RealProcesses {
             try await withTarget { node, target in
                 let client = node.client
                 let id = try await begin(to: target, client)
-                // The target holds the last key back, so that the cutover cannot end.
-                #expect(try await imports.ask(target, "client pause 600000 write") == "OK")
                 #expect(try await client.redis("set", "last", "1") == "OK")
-                #expect(try await client.send("POST", "/v1/operations/\(id)/cutover").status == 202)
+                try await eventually("the target follows") {
+                    try await imports.ask(target, "get last") == "1"
+                }
+                // The comparison finds a difference whose repair the target holds back. So the
+                // cutover closes the slots, and cannot end.
+                #expect(try await imports.ask(target, "set last 2") == "OK")
+                #expect(try await imports.ask(target, "client pause 600000 write") == "OK")
+                let path = "/v1/operations/\(id)/cutover"
+                #expect(try await client.send("POST", path, #"{"verify":true}"#).status == 202)
                 try await eventually("the slots are closed") {
                     try await client.redis("del", "absent").contains("closed to writes")
                 }

@@ -11,11 +11,13 @@ package struct ImportProgress: Hashable, Sendable {
     package var totalKeyCount: Int?
     /// Keys that were read from the snapshots, or that the first scans have named.
     package var copiedKeyCount = 0
+    /// Those of them that the target has.
+    package var arrivedKeyCount = 0
     /// Keys of an upload that had expired when they were read, and were not written.
     package var expiredKeyCount = 0
     /// The first byte of an upload that the node does not have; nil for other sources.
     package var nextOffset: Int?
-    /// From the first of them to the last.
+    /// From the first key that was read or named until the target had the last one, or until now.
     package var copyTime = Duration.zero
     /// Bytes received from the sources.
     package var byteCount = 0
@@ -25,6 +27,8 @@ package struct ImportProgress: Hashable, Sendable {
     package var leftOut: [LeftOut] = []
     /// Why some keys are not taken at the moment.
     package var trouble: String?
+    /// What a cutover waits for before it stops the writers.
+    package var cutoverWait: String?
 
     package init() {}
 }

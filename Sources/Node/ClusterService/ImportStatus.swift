@@ -22,7 +22,7 @@ package struct ImportStatus: Equatable, Sendable {
     package var nextOffset: Int?
     /// Descriptions of what this cluster does not store.
     package var leftOut: [String]?
-    /// Why a running job copies no keys at the moment.
+    /// Why a running job copies no keys at the moment, or what its cutover waits for.
     package var trouble: String?
 
     package init(keysCopied: Int) { self.keysCopied = keysCopied }
@@ -42,16 +42,16 @@ package struct ImportStatus: Equatable, Sendable {
         leftOut = progress.leftOut.map(\.description)
         if isUpload { keysExpired = progress.expiredKeyCount }
         if isRunning { nextOffset = progress.nextOffset }
-        if isRunning { trouble = progress.trouble }
-        keysPerSecond = Int(Double(progress.copiedKeyCount) * 1_000 / elapsed)
+        let reasons = [progress.cutoverWait, progress.trouble].compactMap { $0 }
+        if isRunning, !reasons.isEmpty { trouble = reasons.joined(separator: "; ") }
+        keysPerSecond = Int(Double(progress.arrivedKeyCount) * 1_000 / elapsed)
         guard let total = progress.totalKeyCount, total > 0, progress.copiedKeyCount > 0 else {
             return
         }
-        // Keys that were read but not written do not count in an upload, or after the job's end.
-        let done = progress.copiedKeyCount - (isUpload || !isRunning ? progress.waitingKeyCount : 0)
-        let share = isIncomplete ? min(1, Double(max(1, done)) / Double(total)) : 1
+        // The total is that of the start, so only the phase says that no key is missing.
+        let share = isIncomplete ? min(0.999, Double(progress.arrivedKeyCount) / Double(total)) : 1
         percent = (share * 1_000).rounded() / 10
-        guard isRunning, isIncomplete else { return }
+        guard isRunning, isIncomplete, share > 0 else { return }
         millisecondsLeft = Int64(min(elapsed * (1 - share) / share, 1e15))
     }
 }

@@ -33,9 +33,10 @@ import Testing
         throws
     {
         let world = try following()
+        try cutOver(world, upTo: .catchUp, "pausingReplicas")
         world.stallTargets()
         world.model.set("{0}1", to: "new")
-        try cutOver(world, upTo: .catchUp, "draining")
+        try world.run(until: { world.cutoverStep == "catchUp draining" })
         // The pause is renewed for as long as the drain takes.
         for _ in 0..<12 {
             world.run(steps: 100)

@@ -69,8 +69,12 @@ final class LargeKeyWorld {
     /// A client of the target sends a command.
     @discardableResult
     func askTarget(_ command: String) -> String {
+        String(decoding: askTarget(bytes: command), as: UTF8.self)
+    }
+
+    func askTarget(bytes command: String) -> [UInt8] {
         let words = command.split(separator: " ").map { Array($0.utf8) }
-        return String(decoding: execute(words, in: target, now: targetClock), as: UTF8.self)
+        return execute(words, in: target, now: targetClock)
     }
 
     func cut(_ purpose: ImportLink.Purpose) {

@@ -20,6 +20,12 @@ final class ModelConnection {
     var stalledUntil: Int64 = 0
     /// Nothing reaches the client until that time.
     var delayedUntil: Int64 = 0
+    /// The link carries so many bytes of requests in ten milliseconds; nil for any number.
+    var bytesPerTurn: Int?
+    /// The request that the link is carrying, and its size.
+    private var arriving: (words: [[UInt8]], byteCount: Int)?
+    /// The bytes that the link has carried, and that no request has used yet.
+    private var credit = 0
     var name: String?
     var database = 0
     var isAsking = false
@@ -31,19 +37,44 @@ final class ModelConnection {
 
     init(id: Int) { self.id = id }
 
+    /// Ten milliseconds pass on the link.
+    func carry() {
+        credit = hasRequests ? credit + (bytesPerTurn ?? 0) : 0
+    }
+
+    /// Nil if no further request has arrived.
+    func nextRequest() -> [[UInt8]]? {
+        if arriving == nil, let words = try? requests.next()?.strings {
+            arriving = (words, bytesPerTurn == nil ? 0 : words.reduce(0) { $0 + $1.count + 3 })
+        }
+        hasRequests = arriving != nil
+        guard let next = arriving, next.byteCount <= credit else { return nil }
+        credit -= next.byteCount
+        arriving = nil
+        return next.words
+    }
+
     func send(_ line: String) { output += Array("\(line)\r\n".utf8) }
     func send(bulk text: String) { appendWord(Array(text.utf8), to: &output) }
     func send(list: some Sequence<String>) { output += request(Array(list)) }
 }
 
-/// A value of the model is a text. Its first word may name a type other than string.
+/// A value of the model is a text. Its first word may name a type other than string, or a size.
 enum ModelValue {
     static let module = "module"
+    /// A string whose text begins with one of these words is filled with zeros up to that size.
+    private static let sizes = [("large", 20_000), ("huge", 100_000)]
 
     static func isStream(_ text: String?) -> Bool { text?.hasPrefix("stream") == true }
 
     /// A stream has no entries, and one group whose name is the text.
     static func encode(_ text: String) -> (type: RDBType, bytes: [UInt8]) {
+        if let size = sizes.first(where: { text.hasPrefix($0.0) })?.1 {
+            var bytes: [UInt8] = [0x80]
+            bytes += [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: size >> $0) }
+            bytes += text.utf8
+            return (.string, bytes + [UInt8](repeating: 0, count: size - text.utf8.count))
+        }
         let string = [UInt8(text.utf8.count)] + text.utf8
         if text == module { return (.module2, [1, 0]) }
         return isStream(text)
@@ -56,6 +87,9 @@ enum ModelValue {
     }
 
     static func text(in payload: [UInt8]) -> String {
+        if payload[1] == 0x80 {
+            return String(decoding: payload[6...].prefix { $0 != 0 }, as: UTF8.self)
+        }
         let start = payload[0] == RDBType.stream.rawValue ? 6 : 1
         return String(decoding: payload[(start + 1)...].prefix(Int(payload[start])), as: UTF8.self)
     }
@@ -86,9 +120,9 @@ extension ModelCluster {
     private func serve(_ server: ModelServer, of shard: ModelShard, _ random: inout SplitMix64) {
         if server.connections.isEmpty { return }
         for connection in server.connections where !connection.isClosed {
+            connection.carry()
             if connection.hasRequests, connection.stalledUntil <= time, random.next() % 4 != 0 {
-                connection.hasRequests = false
-                while let words = try? connection.requests.next()?.strings {
+                while let words = connection.nextRequest() {
                     answer(words, on: connection, at: server, of: shard)
                 }
             }
@@ -176,7 +210,10 @@ extension ModelCluster {
 
     private func answer(_ words: [String], on connection: ModelConnection, at server: ModelServer) {
         switch (words[0], words.dropFirst().first) {
-        case ("REPLCONF", "ACK"): return
+        case ("REPLCONF", "ACK") where words[2] == "0": return
+        case ("REPLCONF", "ACK"): return unexpected.append("an acknowledgement of \(words[2])")
+        case ("CLIENT", "NO-TOUCH"): return connection.send("-ERR unknown subcommand")
+        case ("SUBSCRIBE", _): return connection.send(">3\r\n+subscribe\r\n+\(words[1])\r\n:1")
         case ("REPLCONF", _), ("ASKING", _), ("PING", _): break
         case ("HELLO", "3"): return connection.send("%1\r\n$5\r\nproto\r\n:3")
         case ("INFO", _): return connection.send(bulk: info(of: server))

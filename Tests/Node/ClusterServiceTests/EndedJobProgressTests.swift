@@ -66,10 +66,33 @@ import Testing
         progress.phase = .copying
         progress.totalKeyCount = 40
         progress.copiedKeyCount = 15
+        progress.arrivedKeyCount = 10
         progress.waitingKeyCount = 5
 
         let report = ImportStatus(of: job, progress, in: draft.state)
         #expect(report.percent == (status == .succeeded ? 100 : 25))
         #expect(report.millisecondsLeft == nil)
+    }
+
+    @Test func `the progress of a copy counts the keys that the target has`() {
+        let request = ExportRequest(toHost: "s", port: 1, by: node(1), boot: 1)
+        let job = Job(
+            id: JobID(high: 1, low: 1), kind: .keyExport(request), createdAt: 0, createdBy: "test")
+        var progress = ImportProgress()
+        progress.phase = .copying
+        progress.totalKeyCount = 8_000
+        progress.copiedKeyCount = 8_000
+        progress.copyTime = .seconds(50)
+        var report = ImportStatus(of: job, progress, in: draft.state)
+        #expect(report.percent == 0 && report.millisecondsLeft == nil)
+
+        progress.arrivedKeyCount = 2_000
+        report = ImportStatus(of: job, progress, in: draft.state)
+        #expect(report.percent == 25 && report.keysPerSecond == 40)
+        #expect(report.millisecondsLeft == 150_000)
+
+        // The source has got more keys since it was counted.
+        progress.arrivedKeyCount = 9_000
+        #expect(ImportStatus(of: job, progress, in: draft.state).percent == 99.9)
     }
 }

@@ -23,7 +23,8 @@ private struct StubImports: KeyImports {
         progress.phase = .copying
         progress.trouble = "the target is full"
         progress.keyCount = 25
-        progress.copiedKeyCount = 25
+        progress.copiedKeyCount = 100
+        progress.arrivedKeyCount = 25
         progress.totalKeyCount = 100
         return progress
     }

@@ -1,4 +1,5 @@
-// A cutover stops the writers of the source, and drains the copy. It has up to three rounds:
+// A cutover stops the writers of the source, and drains the copy. It first waits until that would
+// take about a second (`ImportSession+CatchUp.swift`), and then has up to three rounds:
 //
 //     catchUp      The writers wait, and the copy is drained. A foreign source is paused for ten
 //                  seconds at a time, so a cutover that ends here frees them by itself.
@@ -79,6 +80,11 @@ extension CopyControl {
     private static let confirmationAge = Duration.seconds(3)
     /// Writers wait no longer for the target to take their last changes.
     private static let timeLimit = Duration.seconds(60)
+    /// A cutover waits so long for the copy to catch up. Writes go on meanwhile.
+    private static let catchUpLimit = Duration.seconds(60)
+    /// A shorter wait is usual, and is not shown as a blocker.
+    private static let catchUpReportDelay = Duration.seconds(1)
+    private static let catchUpInterval = Duration.milliseconds(100)
     /// A round waits so long for servers that are failing over.
     private static let blockerLimit = Duration.seconds(10)
     private static let roundRetryInterval = Duration.milliseconds(200)
@@ -94,6 +100,7 @@ extension CopyControl {
             method: method, verifies: verifies,
             round: method == .closure && !verifies ? .last : .catchUp,
             deadline: time.instant.advanced(by: Self.timeLimit))
+        session.beginCatchUp()
         advanceCutover(session)
     }
 
@@ -142,12 +149,40 @@ extension CopyControl {
         if let blocker = session.cutOverBlocker(isPaused: cutover.wasPaused) {
             return retry(blocker)
         }
-        guard !session.isBehind else {
-            return retry("the copy is too far behind; cut over when keys_behind is low")
+        if let start = session.drainState.catchUp?.start {
+            self.cutover?.deadline = time.instant.advanced(by: Self.timeLimit)
+            if let rest = session.checkCatchUp() {
+                return awaitCatchUp(rest, since: start, session)
+            }
+            session.progress.cutoverWait = nil
+        } else if session.isBehind {
+            return retry("a failure has made the copy compare keys again; cut over again")
         }
         // The log must know of a long pause before it begins, so that any node can report it.
         if cutover.isFinal, job?.copyPhase != .finishing { enter(.finishing) }
         self.cutover?.step = .preparing
+    }
+
+    /// - Parameter rest: What keeps the copy from being drained in about a second.
+    private func awaitCatchUp(_ rest: String, since start: Instant, _ session: ImportSession) {
+        let waited = start.duration(to: time.instant)
+        guard waited < Self.catchUpLimit else {
+            let advice =
+                "slow down the clients that change many keys or large values, and try again"
+            let trouble = hasFreshLog ? session.progress.trouble : "there is no quorum"
+            return abandon(
+                """
+                the copy has not caught up within one minute, so writes were not stopped; \(rest); \
+                \(trouble ?? advice)
+                """)
+        }
+        if waited >= Self.catchUpReportDelay {
+            session.progress.cutoverWait = """
+                the cutover lets writes go on until the rest takes about a second; \(rest)
+                """
+        }
+        cutover?.blockedSince = nil
+        cutover?.step = .waiting(until: time.instant.advanced(by: Self.catchUpInterval))
     }
 
     private func stopWriters(_ session: ImportSession) {
@@ -165,10 +200,15 @@ extension CopyControl {
         case .pause: guard !isPausing, hasFreshLog else { return }
         }
         if cutover.round == .last { self.cutover?.stoppedAt = time.unixMilliseconds }
-        guard cutover.method == .pause else { return pollAgain(Cutover.Step.polling) }
+        guard cutover.method == .pause else { return noteStoppedWriters(session) }
         self.cutover?.paused = [:]
         self.cutover?.step = .pausingReplicas
         pause(session.topology?.candidates ?? [])
+    }
+
+    private func noteStoppedWriters(_ session: ImportSession) {
+        session.endCatchUp()
+        pollAgain(Cutover.Step.polling)
     }
 
     private func pollAgain(_ step: (Instant) -> Cutover.Step) {
@@ -240,6 +280,7 @@ extension CopyControl {
     private func abandon(_ reason: String) {
         guard cutover.take() != nil else { return }
         withdrawSuccess()
+        session?.endCatchUp()
         session?.endComparison()
         session?.endDrain()
         actions.append(.abandonCutover(reason: reason))
@@ -274,7 +315,7 @@ extension CopyControl {
             for report in reports { cutover?.paused[report.address] = report.runID }
             cutover?.wasPaused = true
             cutover?.renewalDueAt = time.instant.advanced(by: Self.renewalInterval)
-            pollAgain(Cutover.Step.polling)
+            noteStoppedWriters(session)
         // The result of a renewal does not matter.
         default: break
         }

@@ -31,6 +31,8 @@ struct DrainState {
     var confirmations: [Confirmation] = []
     /// The keys that this cluster had at the end of the last drain.
     var keyCount = 0
+    /// Nil unless a cutover waits, and has not stopped the writers yet.
+    var catchUp: CatchUp?
     /// Why the last confirmation has failed.
     var trouble: String?
 }

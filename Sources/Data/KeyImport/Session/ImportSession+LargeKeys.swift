@@ -68,6 +68,8 @@ extension ImportSession {
         for key in command.keys { reread(key.name) }
     }
 
-    /// Writers of the source wait during a cutover, so no read is deferred then.
-    var readTime: Instant { drainState.stage != nil ? .distantFuture : time.instant }
+    /// A cutover waits for the copy, and then the writers do. So no read is deferred then.
+    var readTime: Instant {
+        drainState.stage != nil || drainState.catchUp != nil ? .distantFuture : time.instant
+    }
 }

@@ -81,6 +81,7 @@ extension ImportSession {
         if merges, mayMissDeletions {
             return end(.anew("the source may have deleted keys without reporting which ones"))
         }
+        discountArrived(in: slots)
         if !merges { listTarget(slots, isWhole: slots.count == HashSlot.count) }
         for slot in slots.slots { sourceSlots[slot.index].changedAt = time.instant }
         for number in sources.indices where !sources[number].isRetired {

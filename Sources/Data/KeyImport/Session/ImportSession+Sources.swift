@@ -129,7 +129,7 @@ extension ImportSession {
         switch event {
         case .ask(let bytes): send(sources[number].streamLink.link, bytes)
         case .key(let key):
-            countCopied(1)
+            countCopied(key.fullName)
             guard takesFromUpload(key) else { return }
             guard isCurrent(inSnapshot: key.name, of: number) else { return reread(key.fullName) }
             if let offset = sources[number].stream?.position?.offset {
@@ -164,7 +164,9 @@ extension ImportSession {
             try requireOneDatabase(at: number)
             sources[number].values.scan(database)
         case .began: try beginFeed(of: number)
-        case .caughtUp(let instant): sources[number].values.confirm(before: instant)
+        case .caughtUp(let instant):
+            sources[number].values.confirm(before: instant)
+            drainState.catchUp?.namedUntil[number] = instant
         case .hasMore: sendHeartbeat(to: number)
         }
     }
@@ -182,12 +184,6 @@ extension ImportSession {
 
     private func requireOneDatabase(at number: Int) throws(ImportError) {
         if merges, databases(of: number).count > 1 { throw .ambiguousDatabases }
-    }
-
-    private func countCopied(_ count: Int) {
-        if progress.copiedKeyCount == 0 { firstKeyAt = time.instant }
-        progress.copiedKeyCount += count
-        progress.copyTime = firstKeyAt.duration(to: time.instant)
     }
 
     private func readValues(of number: Int) throws(ImportError) {
@@ -216,7 +212,9 @@ extension ImportSession {
             case .names(let names): for name in names { reread(KeyName(name, in: firstDatabase)) }
             case .scanned(let names):
                 try requireDatabase(of: names.first)
-                if progress.phase == .copying, feedKind != .replication { countCopied(names.count) }
+                if progress.phase == .copying, feedKind != .replication {
+                    names.forEach(countCopied)
+                }
                 for name in names { reread(name) }
             }
         }
@@ -289,6 +287,7 @@ extension ImportSession {
         guard let owner = sourceSlots[slot.index].owner else {
             return postpone(name, "no node of the source owns slot \(slot)")
         }
+        guard !holdsBack(name) else { return }
         if !largeKeys.defers(name, at: readTime) { sources[owner].values.add(name) }
     }
 

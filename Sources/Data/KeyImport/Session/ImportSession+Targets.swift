@@ -64,8 +64,14 @@ extension ImportSession {
     /// Whether to read no more values for now.
     var isFull: Bool {
         newRoutes != nil || writes.returned.count > Self.returnedKeyLimit
-            || targets.reduce(writes.returnedByteCount) { $0 + $1.writer.pendingByteCount }
-                > Self.pendingByteLimit
+            || queuedByteCount > Self.pendingByteLimit
+    }
+
+    /// The bytes of keys that are read but not taken. One value of a server that is being written
+    /// in pieces does not count, or no other change would be read until it has arrived.
+    private var queuedByteCount: Int {
+        let all = targets.reduce(writes.returnedByteCount) { $0 + $1.writer.pendingByteCount }
+        return isOfFiles ? all : all - targets.reduce(0) { max($0, $1.writer.stagedByteCount) }
     }
 
     func openTargetLinks() {
@@ -82,6 +88,7 @@ extension ImportSession {
             writes.lastTaken = time.instant
         }
         guard let target = target(of: key.slot) else { return retryLater(key) }
+        drainState.catchUp?.writing.insert(key.fullName)
         targets[target].writer.write(key)
     }
 
@@ -96,13 +103,10 @@ extension ImportSession {
 
     func take(_ answer: KeyWriter.Answer, of number: Int) {
         switch answer {
-        case .taken:
-            progress.keyCount += 1
-            writes.lastTaken = time.instant
-            writes.awaitsTargets = !writes.returned.isEmpty || !targets.allSatisfy(\.writer.isIdle)
+        case .taken(let name): noteTaken(name, isValue: true)
         case .advanced: writes.lastTaken = time.instant
         case .forwarded(let command, let isConfirmed):
-            if isConfirmed { take(.taken, of: number) }
+            if isConfirmed { noteTaken(command.keys[0].name, isValue: false) }
             check(command, isConfirmed: isConfirmed)
         case .returned(let key, let reason):
             progress.trouble = "\(targets[number].node.name): \(reason)"
@@ -129,10 +133,17 @@ extension ImportSession {
         }
     }
 
+    private func noteTaken(_ name: KeyName, isValue: Bool) {
+        countTaken(name, isValue: isValue)
+        writes.lastTaken = time.instant
+        writes.awaitsTargets = !writes.returned.isEmpty || !targets.allSatisfy(\.writer.isIdle)
+    }
+
     /// The target may still execute a write that has no answer. Only a new connection fences it.
     func retryLater(_ key: ImportedKey) {
         repeatDrain()
         largeKeys.forgetCopy(of: key.fullName)
+        endWriting(key.fullName)
         writes.returned.append(key)
         writes.returnedByteCount += key.byteCount
     }

@@ -120,7 +120,7 @@ package final class ImportSession {
     var targetCredentials: SourceCredentials?
     var writes = WriteState()
 
-    var firstKeyAt = Instant.zero
+    var firstCopy = FirstCopy()
     private var lastRetry = Instant.zero
     /// Whether the trouble in ``progress`` is a source without a connection.
     private var reportsSilence = false
@@ -131,8 +131,6 @@ package final class ImportSession {
     package internal(set) var progress = ImportProgress()
 
     private static let retryInterval = Duration.seconds(1)
-    /// With fewer keys on their way, operators may cut over.
-    private static let followingBacklog = 10_000
 
     /// An import from a server.
     ///
@@ -271,7 +269,8 @@ package final class ImportSession {
         targets[number].writer.receive(bytes)
         while let answer = try? targets[number].writer.next() {
             switch answer {
-            case .taken, .forwarded(_, isConfirmed: true): progress.keyCount += 1
+            case .taken(let name): countTaken(name, isValue: true)
+            case .forwarded(_, isConfirmed: true): progress.keyCount += 1
             case .returned: take(answer, of: number)
             default: break
             }
@@ -315,6 +314,7 @@ package final class ImportSession {
     /// Reads and writes no more keys. Some may still be on their way; see ``isWriting``.
     package func halt() -> [ImportAction] {
         hasEnded = true
+        progress.cutoverWait = nil
         let links = sources.indices.flatMap { number in
             [
                 sources[number].streamLink.abandon(at: time.instant),
@@ -384,12 +384,6 @@ package final class ImportSession {
     /// may have no replica, and must then restart.
     var stallTimeout: Duration { .seconds(export == nil ? 60 : 600) }
 
-    /// Whether the copy is so far behind that a cutover would keep the writers waiting.
-    package var isBehind: Bool {
-        progress.waitingKeyCount > Self.followingBacklog || isListing
-            || sources.contains { !$0.isRetired && ($0.syncedAt == nil || !$0.feed.hasCopied) }
-    }
-
     private func checkEnd() {
         if let silence {
             progress.trouble = silence
@@ -417,8 +411,7 @@ package final class ImportSession {
                 $0 + $1.values.backlog
             } + targets.reduce(rechecks.backlog) { $0 + $1.writer.backlog }
         progress.waitingKeyCount += export?.targetsWithoutLibraries.count ?? 0
-        if progress.phase == .copying, !isOfFiles, !sources.isEmpty, !isBehind {
-            progress.phase = .following
-        }
+        progress.waitingKeyCount += heldKeyCount
+        noteFirstCopy()
     }
 }

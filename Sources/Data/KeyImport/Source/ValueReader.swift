@@ -94,6 +94,13 @@ struct ValueReader: Sendable {
     /// Keys whose present value was not read yet, and slots or databases that were not listed.
     var backlog: Int { reads.count + asked.count + unlisted.count + scans.backlog }
 
+    /// The keys whose values were not read yet.
+    var pendingNames: [KeyName] {
+        var all = Array(reads)
+        for case .read(let read, _, _) in asked { all.append(read) }
+        return all.filter { !$0.isProbe }.map(\.name)
+    }
+
     /// Whether slots or databases have yet to be listed.
     var isListing: Bool { !unlisted.isEmpty || listingCount > 0 || scans.backlog > 0 }
 

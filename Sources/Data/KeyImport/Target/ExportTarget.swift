@@ -53,6 +53,9 @@ package struct ExportTarget: Sendable {
     static let connectionName = "ember-export"
     /// The default of `proto-max-bulk-len`.
     private static let requestByteLimit = 512 << 20
+    /// The lowest `proto-max-bulk-len` that a server can have. No client waits for the target yet,
+    /// so a value up to this size is sent whole, which takes no round trips of its own.
+    private static let wholeByteLimit = 1 << 20
 
     /// - Parameters:
     ///   - primaries: The reports of all primaries of the target.
@@ -80,10 +83,17 @@ package struct ExportTarget: Sendable {
         return .largeStream(byteLimit: Self.requestByteLimit)
     }
 
-    /// Whether a value goes in several commands. The pieces of a stream need commands that only
+    /// Whether a value goes through a staging key. The pieces of a stream need commands that only
     /// this cluster knows.
-    func takesInPieces(_ key: ImportedKey, isLarge: Bool) -> Bool {
-        isLarge && !key.isStream || key.hasExpiringFields && fieldExpiry == .commands
+    func takesInPieces(_ key: ImportedKey) -> Bool {
+        guard !key.isStream else { return false }
+        return key.payload?.count ?? 0 > Self.wholeByteLimit
+            || key.valueByteCount(ifAbove: Self.wholeByteLimit) != nil
+    }
+
+    /// Whether the target cannot take the value by `RESTORE`.
+    func needsCommands(for key: ImportedKey) -> Bool {
+        fieldExpiry == .commands && key.hasExpiringFields
     }
 
     /// Why a server cannot be the target of this cluster's export; nil if it can.

@@ -7,78 +7,12 @@ import RESPCodec
 ///
 /// A write sets the key to a value or removes it, whatever it was before, so it may be repeated. A
 /// large value is written in pieces, and the key changes only with the last step.
+/// While it waits for replies, small writes to other keys go ahead of it.
 /// With ``keepsExisting``, a write only creates its key, and counts as taken if the key exists.
 ///
 /// Nothing follows a `SELECT` until it is answered, because after a refusal it would go into the
 /// wrong database. So the order holds only within a database: those of one are sent together.
 struct KeyWriter {
-    enum Answer {
-        case taken
-        /// The primary has taken more of a large value than ever before.
-        case advanced
-        /// A forwarded command is answered, or never will be.
-        case forwarded(ForwardedCommand, isConfirmed: Bool)
-        /// The primary did not take the key now. It may do so later, or another one may.
-        case returned(ImportedKey, reason: String)
-        /// The keys of a slot; nil if the primary does not serve it now.
-        case listed(HashSlot, [[UInt8]]?)
-        /// The reply to a step of a scan; nil if none comes.
-        case scanned(Reply?)
-        /// The primary refuses a database. Nothing is sent until the connection has ended.
-        case unselected(reason: String)
-        /// The primary serves so many keys, and its replicas have all that it was sent.
-        case confirmed(keyCount: Int)
-        case unconfirmed(reason: String)
-        /// What the primary has under the name of a key that was to be compared.
-        case found(ImportedKey, expected: ImportedKey)
-        /// The primary has taken the function libraries, unless there is a reason.
-        case libraries(refusal: String?)
-    }
-
-    private enum Request: Sendable {
-        case write(ImportedKey)
-        /// Asks whether the key of a large value exists.
-        case lookup(ImportedKey)
-        /// One command of a large value.
-        case piece(byteCount: Int)
-        /// The commands that end a large value; see ``LargeWrites/end(_:keepsExisting:)``.
-        case end(ImportedKey, replyCount: Int, failure: String?)
-        case forward(ForwardedCommand)
-        /// Removes a key that may have a part of its value. The key is written again later.
-        case discard(KeyName)
-        case listing(HashSlot)
-        case scan(KeyScans.Step)
-        case selection(Database)
-        case confirmation(replicaCount: Int, hasDatabases: Bool)
-        /// Asks for the type of the key that a write would replace.
-        case type(ImportedKey)
-        case comparison(ImportedKey)
-        /// Replaces all function libraries with those of this code.
-        case libraries([[UInt8]])
-
-        var replyCount: Int {
-            switch self {
-            case .write, .lookup, .piece, .discard, .scan, .selection, .type, .libraries: 1
-            case .comparison: 2
-            case .end(_, let count, _): count
-            case .forward(let command): command.replyCount
-            case .listing: 3
-            case .confirmation(_, let hasDatabases): hasDatabases ? 3 : 2
-            }
-        }
-
-        /// The database that must be selected; nil if any will do.
-        var database: Database? {
-            switch self {
-            case .write(let key), .comparison(let key): key.database
-            case .forward(let command): command.keys[0].name.database
-            case .discard(let name): name.database
-            case .scan(let step): step.database
-            case .lookup, .piece, .end, .listing, .selection, .confirmation, .type, .libraries: nil
-            }
-        }
-    }
-
     private let keepsExisting: Bool
     /// Nil for a primary of this cluster.
     private let foreign: ExportTarget?
@@ -89,6 +23,8 @@ struct KeyWriter {
     private var typeRequestCount = 0
     private var asked = Deque<Request>()
     private var large = LargeWrites()
+    /// The value whose pieces are being sent. It has left the queues.
+    private var staged: ImportedKey?
     /// The staging key of a value whose connection has ended. The next one removes it.
     private var abandoned: KeyName?
     /// Nil until the primary has accepted a `SELECT`.
@@ -122,11 +58,25 @@ struct KeyWriter {
         self.foreign = foreign
     }
 
-    var isIdle: Bool { asked.isEmpty && unsent.isEmpty && cleared.isEmpty }
+    var isIdle: Bool { asked.isEmpty && unsent.isEmpty && cleared.isEmpty && staged == nil }
     /// Whether the primary may still execute requests that it was sent.
     var awaitsReplies: Bool { !asked.isEmpty }
     /// Keys that are not answered.
-    var backlog: Int { unsent.count + cleared.count + asked.count - large.pendingCommandCount }
+    var backlog: Int {
+        unsent.count + cleared.count + asked.count - large.pendingCommandCount
+            + (staged == nil ? 0 : 1)
+    }
+
+    /// The keys whose values are not answered.
+    var pendingNames: [KeyName] {
+        var keys = asked.compactMap(\.key) + unsent.compactMap(\.key)
+        keys += cleared
+        if let staged { keys.append(staged) }
+        return keys.map(\.fullName)
+    }
+
+    /// The part of ``pendingByteCount`` that belongs to the value whose pieces are being sent.
+    var stagedByteCount: Int { staged?.byteCount ?? 0 }
 
     /// Reads the primary's value of the key, and changes nothing.
     mutating func compare(_ key: ImportedKey) {
@@ -193,13 +143,27 @@ struct KeyWriter {
     }
 
     private func takesInPieces(_ key: ImportedKey) -> Bool {
-        foreign?.takesInPieces(key, isLarge: large.takes(key)) ?? large.takes(key)
+        foreign?.takesInPieces(key) ?? large.takes(key)
+    }
+
+    /// Whether the request may be sent before the staged value has its name.
+    private func mayOvertakeStaged(_ request: Request) -> Bool {
+        guard let staged else { return true }
+        guard request.database == nil || request.database == selected else { return false }
+        func isOther(_ name: [UInt8]) -> Bool { name != staged.name && name != large.staging }
+        if case .write(let key) = request { return isOther(key.name) && !takesInPieces(key) }
+        if case .forward(let command) = request {
+            return command.keys.allSatisfy { isOther($0.name.bytes) }
+        }
+        if case .type = request { return true }
+        return false
     }
 
     /// - Throws: ``ImportError/malformedValue``, and ``ImportError/cannotHold(_:)``.
     mutating func takeRequests() throws(ImportError) -> [UInt8] {
         var bytes = exchange(&fenceRequests, with: [])
-        while fenceReplyCount == 0, !isWaiting, var next = nextRequest {
+        try writePieces(to: &bytes)
+        while fenceReplyCount == 0, !isWaiting, var next = nextRequest, mayOvertakeStaged(next) {
             if let foreign, case .write(let key) = next, let blocker = foreign.blocker(for: key) {
                 throw .cannotHold(blocker)
             }
@@ -215,8 +179,12 @@ struct KeyWriter {
                 isWaiting = true
                 next = .lookup(key)
             case .write(let key) where takesInPieces(key):
-                guard let end = try writePieces(of: key, to: &bytes) else { return bytes }
-                next = end
+                staged = key
+                removeNextRequest()
+                try writePieces(to: &bytes)
+                continue
+            case .write(let key) where foreign?.needsCommands(for: key) == true:
+                next = .transaction(key, replyCount: try HashTransaction.write(key, to: &bytes))
             case .write(let key): writeWhole(key, to: &bytes)
             case .forward(let command): command.write(to: &bytes)
             case .discard(let name): appendRequest([Array("DEL".utf8), name.bytes], to: &bytes)
@@ -244,13 +212,17 @@ struct KeyWriter {
                 let words = ["FUNCTION", "RESTORE"].map { Array($0.utf8) }
                 appendRequest(
                     words + [FunctionPayload.dump(codes), Array("FLUSH".utf8)], to: &bytes)
-            case .lookup, .piece, .end, .selection:
+            case .lookup, .piece, .end, .transaction, .selection:
                 preconditionFailure("such a request is never queued")
             }
             asked.append(next)
-            if cleared.popFirst() == nil { _ = unsent.popFirst() }
+            removeNextRequest()
         }
         return bytes
+    }
+
+    private mutating func removeNextRequest() {
+        if cleared.popFirst() == nil { _ = unsent.popFirst() }
     }
 
     private func writeWhole(_ key: ImportedKey, to bytes: inout [UInt8]) {
@@ -268,20 +240,20 @@ struct KeyWriter {
         bytes += "$6\r\nABSTTL\r\n".utf8
     }
 
-    /// - Returns: The request that ends the value; nil if more replies must come first.
-    private mutating func writePieces(
-        of key: ImportedKey, to bytes: inout [UInt8]
-    ) throws(ImportError) -> Request? {
+    /// Goes on with the staged value, as far as the replies allow.
+    private mutating func writePieces(to bytes: inout [UInt8]) throws(ImportError) {
+        guard let key = staged else { return }
         while large.hasRoom, !large.isSent {
             let commands = try large.nextCommands(of: key)
             bytes += commands.bytes
             for size in commands.sizes { asked.append(.piece(byteCount: size)) }
         }
-        guard large.isSent, large.pendingCommandCount == 0 else { return nil }
+        guard large.isSent, large.pendingCommandCount == 0 else { return }
+        staged = nil
         absent = nil
         let end = large.end(key, keepsExisting: keepsExisting)
         for words in end.commands { appendRequest(words, to: &bytes) }
-        return .end(key, replyCount: end.commands.count, failure: end.failure)
+        asked.append(.end(key, replyCount: end.commands.count, failure: end.failure))
     }
 
     mutating func receive(_ bytes: [UInt8]) { replies.append(bytes) }
@@ -312,6 +284,8 @@ struct KeyWriter {
                 if large.answer(reply, byteCount: byteCount) { return .advanced }
             case .end(let key, _, nil): return try answer(forRenaming: key)
             case .end(let key, _, let failure): return try answer(for: key, refusal: failure)
+            case .transaction(let key, _):
+                return try answer(for: key, refusal: HashTransaction.refusal(in: parts))
             case .discard: break
             case .forward(let command): return answer(for: command, reply)
             case .listing(let slot):
@@ -385,8 +359,8 @@ struct KeyWriter {
         for key: ImportedKey, refusal: String?
     ) throws(ImportError) -> Answer {
         pendingByteCount -= key.byteCount
-        guard let refusal else { return .taken }
-        if keepsExisting, refusal.hasPrefix("BUSYKEY") { return .taken }
+        guard let refusal else { return .taken(key.fullName) }
+        if keepsExisting, refusal.hasPrefix("BUSYKEY") { return .taken(key.fullName) }
         try Self.requireTemporary(refusal)
         return .returned(key, reason: redactingKeys(inError: refusal))
     }
@@ -432,10 +406,12 @@ struct KeyWriter {
     mutating func reset(_ reason: String) -> [Answer] {
         var answers: [Answer] = []
         var staging = large.staging.map { KeyName($0, in: selected) } ?? abandoned
+        if let staged { cleared.prepend(staged) }
         for request in Array(asked) + cleared.map(Request.write) + unsent {
             switch request {
             case .libraries: answers.append(.libraries(refusal: reason))
-            case .write(let key), .lookup(let key), .type(let key), .comparison(let key):
+            case .write(let key), .lookup(let key), .transaction(let key, _), .type(let key),
+                .comparison(let key):
                 answers.append(.returned(key, reason: reason))
             case .end(let key, _, _):
                 answers.append(.returned(key, reason: reason))

@@ -94,7 +94,7 @@ struct LargeWrites {
         commands.insert(contentsOf: mark, at: Self.sizes(ofCommands: commands)[0])
     }
 
-    private static func sizes(ofCommands bytes: [UInt8]) -> [Int] {
+    static func sizes(ofCommands bytes: [UInt8]) -> [Int] {
         bytes.withUnsafeBytes { bytes in
             var parser = RequestParser()
             var sizes: [Int] = []
