@@ -25,6 +25,8 @@ package enum ArchiveQuestion: Hashable, Sendable {
     case damage
     /// To the leader: the location was unavailable, so have the scrubber check it soon.
     case outage
+    /// Name some of these keys that the primary has. It needs no archive.
+    case find([SampleKey])
 
     /// A dry run answers with its counts so far after this time.
     package static let previewTime = Duration.seconds(10)
@@ -35,6 +37,7 @@ package enum ArchiveQuestion: Hashable, Sendable {
         case .catchUp, .pause, .mark, .suspect, .damage, .outage: .milliseconds(400)
         // The manifest lists the new segments of a primary only if this answer arrives in time.
         case .run: .seconds(1)
+        case .find: .seconds(3)
         case .probe: .seconds(10)
         case .preview: Self.previewTime + .seconds(5)
         }
@@ -47,8 +50,9 @@ package enum ArchiveAnswer: Hashable, Sendable {
     case run(StreamRun?, trouble: String?)
     case done
     case cut(StreamCut)
-    /// All keys of these slots are counted.
-    case counts(SlotSet, ArchiveCounts)
+    /// All keys of these slots are counted. `replaced` has examples of the keys that the restore
+    /// would replace, within the limits of ``KeyJobResult/samples``.
+    case counts(SlotSet, ArchiveCounts, replaced: [[UInt8]] = [])
     case failed(ClusterError)
     /// The last manifest, with the scrubber's later verdicts.
     case catalog(Catalog)
@@ -74,6 +78,9 @@ extension ArchiveQuestion: WireCodable {
         case .catchUp: writer.uint8(6)
         case .damage: writer.uint8(7)
         case .outage: writer.uint8(8)
+        case .find(let keys):
+            writer.uint8(9)
+            writer.list(keys)
         }
     }
 
@@ -88,6 +95,7 @@ extension ArchiveQuestion: WireCodable {
         case 6: self = .catchUp
         case 7: self = .damage
         case 8: self = .outage
+        case 9: self = .find(try reader.list("keys", limit: SampleKey.countLimit))
         case let kind: throw reader.error("question", .unknownKind(UInt64(kind)))
         }
     }
@@ -102,10 +110,11 @@ extension ArchiveAnswer: WireCodable {
             writer.optionalText(trouble)
         case .done: writer.uint8(1)
         case .cut(let cut): writer.kind(2, cut)
-        case .counts(let slots, let counts):
+        case .counts(let slots, let counts, let replaced):
             writer.uint8(3)
             writer.value(slots)
             writer.value(counts)
+            writer.tagged(1, replaced.isEmpty ? nil : KeyExamples(names: replaced))
         case .failed(let error): writer.kind(4, error)
         case .catalog(let catalog): writer.kind(5, catalog)
         }
@@ -119,10 +128,31 @@ extension ArchiveAnswer: WireCodable {
                 trouble: try reader.optionalText("trouble", limit: 1 << 16))
         case 1: self = .done
         case 2: self = .cut(try reader.value())
-        case 3: self = .counts(try reader.value(), try reader.value())
+        case 3:
+            let slots: SlotSet = try reader.value()
+            let counts: ArchiveCounts = try reader.value()
+            let examples: KeyExamples? = try reader.tagged(1, "replaced keys")
+            self = .counts(slots, counts, replaced: examples?.names ?? [])
         case 4: self = .failed(try reader.value())
         case 5: self = .catalog(try reader.value())
         case let kind: throw reader.error("answer", .unknownKind(UInt64(kind)))
         }
+    }
+}
+
+/// The names in ``ArchiveAnswer/counts(_:_:replaced:)``; at least one.
+private struct KeyExamples {
+    var names: [[UInt8]] = []
+}
+
+extension KeyExamples: WireCodable {
+    func encode(into writer: inout WireWriter) { writer.list(names) { $0.counted($1) } }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        self.init()
+        for _ in 0..<(try reader.count("examples", limit: KeyJobResult.sampleLimit)) {
+            names.append(try reader.counted("example", limit: KeyJobResult.sampleByteLimit + 1))
+        }
+        guard !names.isEmpty else { throw reader.error("examples", .malformed("none is named")) }
     }
 }

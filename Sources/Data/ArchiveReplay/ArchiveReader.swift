@@ -49,6 +49,8 @@ package final class ArchiveReader {
     package var isVerified = false
     /// The result of this node's verification of the same moment, with the same pattern.
     package var verified: VerifiedKeys?
+    /// The only keys to hand on when there is no pattern; nil for all.
+    package var selection: ExactKeys?
     /// The size of each of the two files that may be on ``Settings/disk`` at a time.
     package var spoolByteLimit = 0
     /// Called between two reads. It may end the work by an error.
@@ -127,7 +129,7 @@ package final class ArchiveReader {
         let slots = mapping.sourceSlots(for: targets)
         let open = sources.filter(\.isImport).reduce(SlotSet()) { $0.union($1.slots) }
         let output = BatchOutput(
-            open: open, mapping, to: targets, pattern, settings.batchByteCount, receiver)
+            open: open, mapping, to: targets, pattern, selection, settings.batchByteCount, receiver)
         // Across keyspaces, the last key that is read can be of any slot.
         let keepsSlots = mapping.source == mapping.target
         if keepsSlots {

@@ -35,18 +35,20 @@ final class BatchOutput {
     private let mapping: KeyMapping
     private let targets: SlotSet
     private let pattern: [UInt8]?
+    private let selection: ExactKeys?
     private let byteLimit: Int
     private let receiver: ArchiveReader.Receiver
 
     init(
         open: SlotSet, _ mapping: KeyMapping, to targets: SlotSet, _ pattern: [UInt8]?,
-        _ byteLimit: Int, _ receiver: @escaping ArchiveReader.Receiver
+        _ selection: ExactKeys?, _ byteLimit: Int, _ receiver: @escaping ArchiveReader.Receiver
     ) {
         halves = OpenSlotFilter(open: open)
         self.open = open
         self.mapping = mapping
         self.targets = targets
         self.pattern = pattern
+        self.selection = selection
         self.byteLimit = byteLimit
         self.receiver = receiver
     }
@@ -86,7 +88,7 @@ final class BatchOutput {
     }
 
     private func matches(_ name: [UInt8]) -> Bool {
-        guard let pattern else { return true }
+        guard let pattern else { return selection?.contains(name) ?? true }
         return pattern.withUnsafeBytes { pattern in
             name.withUnsafeBytes { matcher.matches(pattern, $0) }
         }

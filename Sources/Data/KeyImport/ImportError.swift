@@ -182,6 +182,7 @@ extension ImportError {
     package func clusterError(isOfUpload: Bool) -> ClusterError {
         switch self {
         case .notTaken where isOfUpload: .unsupported("\(self)")
+        case .notEmpty(let count) where isOfUpload: .clientKeys(count: UInt64(count))
         case .notReached(let address, _): .unreachable(address: "\(address)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
         case .rdb, .malformedValue, .protocolBroken, .refused, .wrongKeyCount, .leavesOut,

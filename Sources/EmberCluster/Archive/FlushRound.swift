@@ -167,7 +167,7 @@ extension RestoreRequest {
     /// before the flush.
     fileprivate func undoes(_ flush: KeyFlush) -> Bool {
         let takesAllKeys =
-            pattern == nil && slots == .all && (database == nil || database == flush.database)
+            !isFiltered && slots == .all && (database == nil || database == flush.database)
         return takesAllKeys
             && reading.cuts.contains { $0.shard == flush.shard && $0.mark.time == flush.time }
     }

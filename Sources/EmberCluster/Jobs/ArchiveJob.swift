@@ -86,8 +86,8 @@ package struct ArchiveReading: Hashable, Sendable {
 package struct RestoreRequest: Hashable, Sendable {
     /// The rule for a key that the cluster has already. The raw values are in the log.
     package enum Conflict: UInt8, Hashable, Sendable, CaseIterable {
-        /// The restore requires an empty cluster at its start. Keys that clients write during the
-        /// restore are kept.
+        /// The restore requires empty slots at its start. If it does not close them, keys that
+        /// clients write during the restore are kept.
         case refuse
         case keep
         case replace
@@ -96,6 +96,8 @@ package struct RestoreRequest: Hashable, Sendable {
     package let reading: ArchiveReading
     /// A glob, as in `SCAN MATCH`; nil for all keys.
     package var pattern: [UInt8]?
+    /// The only keys to restore; nil unless they are selected by name.
+    package var keys: ExactKeys?
     /// The only numbered database to restore. Nil to restore all, or if neither cluster has
     /// numbered databases.
     package var database: Database?
@@ -122,6 +124,9 @@ package struct RestoreRequest: Hashable, Sendable {
     package var isClusterRecovery = false
 
     package init(_ reading: ArchiveReading) { self.reading = reading }
+
+    /// Whether the restore takes only some keys of its slots.
+    package var isFiltered: Bool { pattern != nil || keys != nil }
 
     /// The slots of this cluster that can get keys.
     package func targetSlots(in state: ClusterState) -> SlotSet {
@@ -278,7 +283,7 @@ extension ArchiveRequest: JobRequest {
     /// The maximum number of running archive jobs. The primaries work on them one after the other.
     private static let runningLimit = 4
 
-    package var level: FeatureLevel { .seventh }
+    package var level: FeatureLevel { restore?.keys == nil ? .seventh : .eighth }
     package var requiredRole: AccessRole { .admin }
 
     /// The request's fields for the audit. The pattern comes last, because the audit cuts long
@@ -292,6 +297,7 @@ extension ArchiveRequest: JobRequest {
             ("on_conflict", restore?.onConflict), ("database", restore?.database),
             ("close_slots", restore?.closesSlots == true ? true : nil),
             ("slot_count", slots == .all ? nil : slots.count),
+            ("key_count", restore?.keys?.names.count),
             (
                 "pattern",
                 restore?.pattern.map { String(decoding: $0, as: UTF8.self).debugDescription }

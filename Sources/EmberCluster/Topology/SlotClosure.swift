@@ -185,3 +185,26 @@ extension ClusterError {
         .blocked([Blocker(code: .slotsClosed, subject: "operation:\(job)", message: message)])
     }
 }
+
+extension ClusterError {
+    /// The error of a restore or an upload that needs empty slots, and finds keys of clients once
+    /// it has closed them.
+    package static func clientKeys(count: UInt64) -> ClusterError {
+        let message = """
+            clients wrote \(count == 1 ? "1 key" : "\(count) keys") before the slots were closed, \
+            so the operation has written nothing, and the slots open again
+            """
+        return .blocked([Blocker(code: .holdsKeys, subject: "cluster:-", message: message)])
+    }
+}
+
+extension Job {
+    /// Whether the job has failed with ``ClusterError/clientKeys(count:)``. The leader then opens
+    /// its slots, because clients use them.
+    package var hasFoundClientKeys: Bool {
+        guard case .failed(.blocked(let blockers)) = status,
+            restoreRequest != nil || importRequest?.upload != nil
+        else { return false }
+        return blockers.contains { $0.code == .holdsKeys }
+    }
+}

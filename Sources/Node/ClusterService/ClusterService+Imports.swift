@@ -19,8 +19,11 @@ package struct ImportSubmission: Sendable {
     package var slotPersistentByteCounts: SlotWeights?
     /// Whether a cache that has no other keys may evict some of the imported keys.
     package var allowsEviction = false
-    /// Whether clients are refused in the slots of an upload until it has succeeded.
-    package var closesSlots = false
+    /// Whether clients are refused in the slots of an upload until it has succeeded. Nil for the
+    /// default, which closes them unless the upload merges.
+    package var closesSlots: Bool?
+    /// For the dry run of an upload: some of its keys.
+    package var sampleKeys: [SampleKey] = []
     /// For a dry run: the change that the client will make before it starts the import.
     package var settings: SettingsChange?
 
@@ -159,7 +162,7 @@ extension ClusterService {
         var request = ImportRequest(
             from: submission.source, by: view.selfID, boot: view.boot, merges: submission.merges,
             isPartial: submission.isPartial, usesTLS: submission.usesTLS)
-        request.closesSlots = submission.closesSlots
+        request.closesSlots = submission.closesSlots ?? view.state.closesByDefault(request)
         return request
     }
 }

@@ -148,6 +148,9 @@ package struct ChangePlan: Hashable, Sendable {
     package var matches: Matches?
     /// What a restore would bring back; nil unless the change is a restore whose keys were counted.
     package var restore: RestorePreview?
+    /// Examples of the keys that a restore would replace, cut like ``KeyJobResult/samples``. Empty
+    /// for a caller who may not read the names of keys.
+    package var replacedKeys: [[UInt8]] = []
     /// What the source server supports; nil unless the change is an import from a server that has
     /// answered.
     package var sourceAbilities: SourceAbilities?

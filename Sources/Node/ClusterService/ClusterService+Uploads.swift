@@ -64,7 +64,13 @@ extension ClusterService {
             shards.insert(shard.id)
             plan.addReceiver(shard, of: slots, under: settings)
         }
-        plan.checkKeys(keys.sum(of: upload.slots), beside: upload, merges: submission.merges, state)
+        plan.checkKeys(keys.sum(of: upload.slots), beside: upload, of: request, state)
+        if isDryRun, mayReadKeys, !upload.keepsExisting {
+            let samples = submission.sampleKeys.filter {
+                upload.slots.contains(keySlot($0.name, in: $0.database))
+            }
+            plan.replacedKeys = await examples(among: samples, in: view)
+        }
         var terms = submission.terms(from: state.settings, to: settings)
         terms.memory = try await weighSlots(.memory)
         terms.isRepeat = state.unfinishedUpload?.importRequest?.upload == upload
@@ -102,14 +108,6 @@ extension ClusterState {
     }
 }
 
-extension Job {
-    /// Advice on how to finish an interrupted upload of another server's files; nil for other jobs.
-    var adviceToUploadAgain: String? {
-        guard importRequest?.upload?.isOfBackup == false else { return nil }
-        return "upload the same files again with 'emberctl import --file'"
-    }
-}
-
 extension ChangePlan {
     /// Adds the step of a shard that gets keys, and a blocker if it would refuse them.
     mutating func addReceiver(_ shard: Shard, of slots: SlotSet, under settings: ClusterSettings) {
@@ -123,19 +121,21 @@ extension ChangePlan {
     /// Adds a blocker if the slots of the upload already have keys. Existing keys are allowed when
     /// merging, or if they can come from an unfinished run of the same upload.
     fileprivate mutating func checkKeys(
-        _ count: UInt64, beside upload: ImportUpload, merges: Bool, _ state: ClusterState
+        _ count: UInt64, beside upload: ImportUpload, of request: ImportRequest,
+        _ state: ClusterState
     ) {
         guard count > 0 else { return }
-        guard !merges else {
+        guard !request.merges else {
             if !upload.keepsExisting { warnings.append(.overwritesKeys(count: count)) }
             return
         }
-        if let job = state.unfinishedUpload, let request = job.importRequest,
-            request.upload == upload, !request.merges, count <= upload.keyCount
-        {
-            return warnings.append(.repeatsRestore(job.id, keyCount: count))
+        let kind = Job.Kind.keyImport(request)
+        let same = state.unfinishedUpload.flatMap { $0.kind.isSameRestore(as: kind) ? $0 : nil }
+        let resumed = request.closesSlots ? state.attempt(resumedBy: kind, in: upload.slots) : same
+        if let resumed, count <= upload.keyCount {
+            return warnings.append(.repeatsRestore(resumed.id, keyCount: count))
         }
-        var note: String?
+        var note = same?.noteOnClientKeys
         // A job that has received all bytes finishes by itself, so its client may not know that it
         // has succeeded.
         if let job = state.lastImport, job.status == .succeeded, job.importRequest?.upload == upload

@@ -146,11 +146,12 @@ import WireCodec
             JobID(high: 1, low: 2), of: cluster.log.state.id, cuts: [cut], at: 9)
         let questions: [ArchiveQuestion] = [
             .run, .probe("a/b"), .pause(1), .mark(2), .preview(RestoreRequest(reading)), .outage,
+            .find([SampleKey([0, 255], in: nil), SampleKey([], in: Database(3))]),
         ]
         let answers: [ArchiveAnswer] = [
             .run(StreamRun(1, in: history, after: 2, basis: 3), trouble: "t"),
             .run(nil, trouble: nil), .done, .cut(cut), .counts(usedSlots, ArchiveCounts()),
-            .failed(.noLeader),
+            .failed(.noLeader), .counts(usedSlots, ArchiveCounts(), replaced: [[], [0, 255]]),
         ]
         #expect(try questions.map { try ArchiveQuestion(wireBytes: $0.wireBytes) } == questions)
         #expect(try answers.map { try ArchiveAnswer(wireBytes: $0.wireBytes) } == answers)

@@ -58,6 +58,8 @@ import Testing
         #expect(cluster.catalog.keyspace == .databases)
         let one = try await reader(of: cluster, at: before, database: 0)
         #expect(try await names(one.keys(of: first, matching: "[a-c]")) == ["0/b", "0/c"])
+        one.selection = try ExactKeys([Array("d".utf8), Array("[b]".utf8)])
+        #expect(try await names(one.keys(of: first)) == ["0/d"])
     }
 
     @Test func `each primary of a sharded cluster takes its keys of one database`() async throws {

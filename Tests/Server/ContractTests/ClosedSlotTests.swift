@@ -51,7 +51,7 @@ import Testing
             api.cluster.apply(.createJob(Job(id: id, kind: kind, createdAt: 0, createdBy: "test")))
             api.cluster.apply(.endJob(id, .cancelled, at: 0))
             let findings = try await api.send(.get("/v1/cluster/findings")).text
-            #expect(findings.contains("run 'emberctl recover cluster' again"))
+            #expect(findings.contains("run the same 'emberctl recover cluster' command again"))
             #expect(findings.contains("/v1/operations/\(id)") && !findings.contains("/closures"))
         }
     }

@@ -17,6 +17,10 @@ import WireCodec
     }
 
     private func beginWriting(_ job: ArchiveJob, in cluster: StubCluster) {
+        if let closure = cluster.published.view.state.closures[job.id] {
+            let change = ClosureChange(.confirm(job.id, revision: closure.revision))
+            cluster.apply(.changeClosure(change))
+        }
         cluster.apply(.steerArchiveJob(job.id, .verified(job.remaining, ArchiveCounts())))
         cluster.apply(.steerArchiveJob(job.id, .beginWriting))
     }

@@ -62,13 +62,16 @@ import Testing
     {
         try await RunningAPI.run { api in
             Exchanges.startUpload(in: api.cluster, at: 1, merges: merged)
-            try await expect(Self.upload(), blockedBy: nil, warnings: ["resumes"], at: api)
+            let same = Self.upload("monday", #","close_slots":false"#)
+            try await expect(same, blockedBy: nil, warnings: ["resumes"], at: api)
             #expect(api.cluster.published.view.state.jobs.count == 1)
             try await expect(Self.upload("tuesday"), blockedBy: "conflicting_operation", at: api)
             api.cluster.apply(.endJob(Exchanges.job, .failed(.noLeader), at: StubCluster.created))
             try await expect(Self.upload("tuesday"), blockedBy: "holds_keys", at: api)
+            // The slots were open, so a restore that closes them cannot trust their keys.
+            try await expect(Self.upload(), blockedBy: "holds_keys", at: api)
             try await expect(
-                Self.upload(), blockedBy: merged ? "holds_keys" : nil,
+                same, blockedBy: merged ? "holds_keys" : nil,
                 warnings: merged ? [] : ["will be loaded again"], at: api)
         }
     }

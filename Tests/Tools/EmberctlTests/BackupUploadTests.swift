@@ -59,6 +59,22 @@ struct BackupUploadTests {
         #expect(some.document.origin?.complete_slots == [])
     }
 
+    @Test func `an upload of exact keys has only those, under a name of its own`() throws {
+        let keys = try ExactKeys([Array("k1".utf8), Array("k[02]".utf8)])
+        let upload = try BackupUpload(verifying: backup, slots: .all, keys: keys)
+        #expect(upload.document.key_count == 1 && upload.samples.map(\.key) == ["azE="])
+        #expect(upload.document.origin?.complete_slots == [])
+        #expect(upload.document.name.hasPrefix("backup-1-keys-"))
+    }
+
+    @Test(arguments: [(5_000, 1), (100, 30_000)])
+    func `the sample of a large restore stays within its limits`(count: Int, length: Int) {
+        var sample = KeySample()
+        for _ in 0..<count { sample.add([UInt8](repeating: 1, count: length), in: nil) }
+        let limit = min(SampleKey.countLimit, SampleKey.byteLimit / length)
+        #expect((limit / 2...limit).contains(sample.documents.count))
+    }
+
     @Test func `an upload goes on at any offset, forward and back`() throws {
         let upload = try BackupUpload(verifying: backup, slots: .all)
         let all = backup.contents.reduce([], +)

@@ -25,7 +25,7 @@ extension ClusterEngine {
         attendArrivals(at: now)
         if followRumors(at: now) || separateAddresses(at: now) || releaseQuarantine(at: now)
             || reportOutages(at: now) || assignNewcomers(at: now)
-            || expireFormerLeases(at: now) || confirmClosures(at: now)
+            || expireFormerLeases(at: now) || confirmClosures(at: now) || reopenUsedSlots(at: now)
         {
             return
         }
@@ -60,6 +60,16 @@ extension ClusterEngine {
             return true
         }
         return false
+    }
+
+    /// Opens the slots of a restore that has found keys of clients in them, and so has failed
+    /// without writing. Returns whether it proposed a change.
+    private mutating func reopenUsedSlots(at now: Instant) -> Bool {
+        let used = state.closures.first { state.jobs[$0.id]?.hasFoundClientKeys == true }
+        guard let used else { return false }
+        let change = ClosureChange(.reopen(used.slots, seen: used.revision))
+        proposeInternally(.changeClosure(change), at: now)
+        return true
     }
 
     /// Makes slots that were taken from a shard assignable again, once its primary has seen the

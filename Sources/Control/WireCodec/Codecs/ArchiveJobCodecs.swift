@@ -52,6 +52,34 @@ extension ArchiveReading: WireCodable {
     }
 }
 
+extension ExactKeys: WireCodable {
+    package func encode(into writer: inout WireWriter) { writer.list(names) { $0.counted($1) } }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        var found: [[UInt8]] = []
+        for _ in 0..<(try reader.count("keys", limit: Self.countLimit)) {
+            found.append(try reader.counted("key", limit: Self.byteLimit))
+        }
+        guard let keys = try? ExactKeys(found), keys.names == found else {
+            throw reader.error("keys", .malformed("the keys are unsorted, or exceed their limits"))
+        }
+        self = keys
+    }
+}
+
+extension SampleKey: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.counted(name)
+        writer.optional(database?.slot)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let name = try reader.counted("key", limit: Self.byteLimit)
+        let slot: HashSlot? = try reader.optional("database")
+        self.init(name, in: slot.map { Database($0) })
+    }
+}
+
 extension RestoreRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(reading)
@@ -71,6 +99,7 @@ extension RestoreRequest: WireCodable {
         writer.bool(takesFunctions)
         writer.bool(takesSettings)
         writer.optionalText(keptToken)
+        writer.tagged(1, keys)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -102,6 +131,7 @@ extension RestoreRequest: WireCodable {
             closesSlots = try reader.bool("closes slots")
         }
         try readExtras(from: &reader)
+        keys = try reader.tagged(1, "keys")
     }
 
     /// Reads what the restore brings back besides keys.

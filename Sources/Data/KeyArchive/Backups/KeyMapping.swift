@@ -96,10 +96,14 @@ package struct MappedFile {
     /// The database that the new file has selected last.
     private var selected: Database?
     private let pattern: [UInt8]?
+    private let keys: ExactKeys?
     private var matcher = GlobMatcher()
 
-    /// - Parameter pattern: A glob, as in `SCAN MATCH`; nil for all keys.
-    package init(by mapping: KeyMapping, matching pattern: [UInt8]? = nil) {
+    /// - Parameters:
+    ///   - pattern: A glob, as in `SCAN MATCH`; nil for all keys.
+    ///   - keys: The only keys to take; nil for all.
+    package init(by mapping: KeyMapping, matching pattern: [UInt8]? = nil, keys: ExactKeys? = nil) {
+        self.keys = keys
         self.mapping = mapping
         self.pattern = pattern
         parser = RDBStream(of: mapping.source)
@@ -113,12 +117,12 @@ package struct MappedFile {
         let matches = pattern?.withUnsafeBytes { pattern in
             key.name.withUnsafeBytes { matcher.matches(pattern, $0) }
         }
-        return matches == false ? nil : mapping.map(key)
+        return matches == false || keys?.contains(key.name) == false ? nil : mapping.map(key)
     }
 
     /// Takes the next bytes of a verified file, and returns the next bytes of the new one, if any.
     package mutating func convert(_ bytes: [UInt8]) throws(RDBError) -> [UInt8] {
-        guard mapping.database != nil || pattern != nil else { return bytes }
+        guard mapping.database != nil || pattern != nil || keys != nil else { return bytes }
         input.append(bytes)
         while let item = try parser.next(from: &input) {
             if item == .end { return file.finish() }

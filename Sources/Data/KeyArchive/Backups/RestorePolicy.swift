@@ -12,6 +12,8 @@ package enum RestoredPart: String, Sendable, CaseIterable {
 package struct RestorePolicy: Sendable {
     /// A glob, as in `SCAN MATCH`; nil for all keys.
     package var pattern: [UInt8]?
+    /// The only keys to restore; nil unless they are selected by name.
+    package var keys: ExactKeys?
     package var slots = SlotSet.all
     /// The database that the operator has named, if any; see ``KeyMapping``.
     package var database: Database?
@@ -19,8 +21,9 @@ package struct RestorePolicy: Sendable {
     /// Whether an empty cache is restored even though the keys are known not to fit, so that some
     /// are evicted.
     package var allowsEviction = false
-    /// Whether clients are refused access to the slots until the restore has succeeded.
-    package var closesSlots = false
+    /// Whether clients are refused access to the slots until the restore has succeeded. Nil for
+    /// the default, which closes the slots if ``onConflict`` requires them to be empty.
+    package var closesSlots: Bool?
     /// Which of the users, functions and settings are restored, whatever the default is.
     package var added: [RestoredPart] = []
     /// Which of the users, functions and settings are left out, whatever the default is.
@@ -84,6 +87,10 @@ package struct RestorePolicy: Sendable {
                     select a database instead
                     """)
         }
+        if keys != nil, pattern != nil || slots != .all {
+            throw .invalidArgument(
+                pointer: "/keys", message: "cannot be combined with a pattern or with slots")
+        }
         if let part = added.first(where: skipped.contains) {
             throw .invalidArgument(
                 pointer: "/with",
@@ -93,6 +100,12 @@ package struct RestorePolicy: Sendable {
                     """)
         }
         return mapping
+    }
+
+    /// The slots that the restore reads and writes. Exact keys need only their own slots, unless
+    /// one of the clusters has numbered databases.
+    package func slots(by mapping: KeyMapping) -> SlotSet {
+        mapping == .slots ? keys?.slots ?? slots : slots
     }
 
     /// Which of the users, functions and settings the restore includes. By default it includes all
@@ -109,7 +122,7 @@ package struct RestorePolicy: Sendable {
     ///   - isEmpty: Whether the cluster has no keys, in any slot or database.
     package func parts(by mapping: KeyMapping, isForeign: Bool, isEmpty: Bool) -> [RestoredPart] {
         let isOneOfManyDatabases = database != nil && mapping.target == .databases
-        let isWhole = pattern == nil && slots == .all && !isOneOfManyDatabases
+        let isWhole = pattern == nil && keys == nil && slots == .all && !isOneOfManyDatabases
         let takesAll = isWhole && isForeign && isEmpty && onConflict == .refuse
         return RestoredPart.allCases.filter {
             added.contains($0) || takesAll && !skipped.contains($0)

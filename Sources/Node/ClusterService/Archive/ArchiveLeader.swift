@@ -46,6 +46,7 @@ struct ArchiveLeader {
 
     func run() async {
         var writer = ManifestWriter()
+        var restores = RestoreLeader(service: service)
         let hasLocation = service.archive != nil
         let interval = service.archiveSettings.interval
         while service.isRunning {
@@ -56,7 +57,7 @@ struct ArchiveLeader {
             let next = service.deadline(interval)
             var trouble: ArchiveTrouble?
             do throws(ArchiveError) {
-                await advanceRestores(in: view)
+                await restores.advance(in: view)
                 await service.updateEmptiedSlots()
                 trouble = try await lead(as: &writer)
             } catch {
@@ -425,26 +426,6 @@ struct ArchiveLeader {
             .archive(request),
             createdBy: (schedule.map { .schedule($0.id) } ?? Job.Creator.archive).text)
         try await service.commitForArchive(.createJob(job))
-    }
-
-    /// Moves restores to their next phase. After the verification, the leader restores users,
-    /// functions and settings, and lets the primaries write the keys. When they are done, it ends
-    /// the job.
-    private func advanceRestores(in view: ClusterView) async {
-        for job in view.state.archiveJobs where job.remaining.isEmpty {
-            guard let request = job.request.restore else { continue }
-            if job.record.isWriting {
-                try? await service.end(job, .succeeded)
-                continue
-            }
-            do throws(ClusterError) {
-                try await service.takeOver(for: request, of: job.job)
-                try? await service.commitForArchive(.steerArchiveJob(job.id, .beginWriting))
-            } catch {
-                if !error.isRetryable { try? await service.end(job, .failed(error)) }
-                await service.control.sleep(for: service.archiveSettings.interval)
-            }
-        }
     }
 }
 

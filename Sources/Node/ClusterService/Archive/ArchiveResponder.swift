@@ -16,10 +16,12 @@ struct ArchiveResponder {
 
     func answer(_ question: ArchiveQuestion) async -> ArchiveAnswer {
         if question == .run { return reportRun() }
+        if case .find(let keys) = question { return await find(keys) }
         do throws(ArchiveError) {
             let archive = try service.requireArchive()
             switch question {
             case .run: return reportRun()
+            case .find(let keys): return await find(keys)
             case .catchUp:
                 archive.state.withLock { $0.isAskedToCatchUp = true }
                 return .done
@@ -100,6 +102,7 @@ struct ArchiveResponder {
         let end = service.deadline(ArchiveQuestion.previewTime)
         var counted = SlotSet()
         var counts = ArchiveCounts()
+        var replaced: [[UInt8]] = []
         do throws(ArchiveError) {
             let reader = try await service.reader(of: request.reading, for: request, in: archive)
             reader.checkpoint = { () throws(ArchiveError) in
@@ -107,7 +110,9 @@ struct ArchiveResponder {
             }
             let slots = view.state.slots(servedBy: view.selfID).intersection(request.slots)
             try await reader.read(slots, matching: request.pattern) { batch in
-                counts.add(await count(batch, replacing: request.onConflict == .replace))
+                let found = await count(batch, replacing: request.onConflict == .replace)
+                counts.add(found.counts)
+                replaced = Self.examples(of: replaced + found.replaced)
                 counted = counted.union(batch.finished)
                 return true
             }
@@ -115,23 +120,40 @@ struct ArchiveResponder {
             await service.notifyScrubber(of: error)
             guard case .interrupted = error else { return .failed(error.clusterError) }
         }
-        return .counts(counted, counts)
+        return .counts(counted, counts, replaced: replaced)
     }
 
-    private func count(_ batch: KeyBatch, replacing: Bool) async -> ArchiveCounts {
+    private func find(_ wanted: [SampleKey]) async -> ArchiveAnswer {
+        let existing = await service.keys.perform { [keys = service.keys] in
+            wanted.filter { keys.describe($0.name, in: $0.database) != nil }.map(\.name)
+        }
+        return .counts(SlotSet(), ArchiveCounts(), replaced: Self.examples(of: existing))
+    }
+
+    /// The first names, each cut as a sample of a key job is.
+    static func examples(of names: [[UInt8]]) -> [[UInt8]] {
+        names.prefix(KeyJobResult.sampleLimit).map {
+            Array($0.prefix(KeyJobResult.sampleByteLimit + 1))
+        }
+    }
+
+    private func count(
+        _ batch: KeyBatch, replacing: Bool
+    ) async -> (counts: ArchiveCounts, replaced: [[UInt8]]) {
         let time = service.wallMilliseconds()
         let alive = batch.keys.filter {
             !$0.isContinuation && ($0.expiry == 0 || $0.expiry >= time)
         }
-        let existing = await service.keys.perform { [keys = service.keys] in
-            alive.count { keys.describe($0.name, in: $0.database) != nil }
+        let names = await service.keys.perform { [keys = service.keys] in
+            alive.filter { keys.describe($0.name, in: $0.database) != nil }.map(\.name)
         }
+        let existing = names.count
         var counts = ArchiveCounts()
         counts.keyCount = batch.keyCount
         counts.byteCount = batch.byteCount
         counts.expiredCount = batch.keyCount - alive.count
         counts.createdCount = alive.count - existing
         if replacing { counts.replacedCount = existing } else { counts.keptCount = existing }
-        return counts
+        return (counts, replacing ? Self.examples(of: names) : [])
     }
 }

@@ -23,15 +23,17 @@ package struct KeyRestoreRequest: Sendable {
         self.cluster = cluster
     }
 
-    fileprivate func resolved(to reading: ArchiveReading) -> RestoreRequest {
+    fileprivate func resolved(to reading: ArchiveReading, by mapping: KeyMapping) -> RestoreRequest
+    {
         var request = RestoreRequest(reading)
         request.pattern = policy.pattern
-        request.slots = policy.slots
+        request.keys = policy.keys
+        request.slots = policy.slots(by: mapping)
+        request.database = mapping.database
         request.isPerShard = moment == .latestPerShard || moment == .newest && !reading.cuts.isEmpty
         request.isClusterRecovery = isClusterRecovery
         request.onConflict = policy.onConflict
         request.allowsEviction = policy.allowsEviction
-        request.closesSlots = policy.closesSlots
         return request
     }
 }
@@ -57,9 +59,10 @@ extension ClusterService {
         for request: KeyRestoreRequest, idempotencyKey key: String?
     ) async throws(ClusterError) -> ArchiveRequest {
         let state = try await archiveView().state
+        let mapping = try await mapping(of: request, in: state)
         if let earlier = state.archiveRequest(withKey: key)?.restore {
-            var restore = request.resolved(to: earlier.reading)
-            restore.database = try await mapping(of: request, in: state).database
+            var restore = request.resolved(to: earlier.reading, by: mapping)
+            restore.closesSlots = request.policy.closesSlots ?? (restore.onConflict == .refuse)
             restore.keptToken = earlier.keptToken
             restore.isOfPartialBackup = earlier.isOfPartialBackup
             // The first attempt may have included users, functions and settings by default, because
@@ -68,15 +71,13 @@ extension ClusterService {
             restore.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
             return ArchiveRequest(.restore(restore))
         }
-        let mapping = try await mapping(of: request, in: state)
         let isForeign = request.cluster ?? state.id != state.id
         let isEmpty = isForeign ? try await keyCount(in: .all, state) == 0 : false
         let parts = request.policy.parts(by: mapping, isForeign: isForeign, isEmpty: isEmpty)
         var restore = request.resolved(
             to: try await reading(
-                of: request.moment, in: request.cluster, slots: request.policy.slots,
-                needsState: !parts.isEmpty))
-        restore.database = mapping.database
+                of: request.moment, in: request.cluster, slots: request.policy.slots(by: mapping),
+                needsState: !parts.isEmpty), by: mapping)
         let base = try await catalog(of: request.cluster)?.backup(restore.reading.backup)
         restore.isOfPartialBackup = base?.isPartial == true
         restore.parts = parts
@@ -86,7 +87,11 @@ extension ClusterService {
         } else if !request.policy.skipped.contains(.users) {
             try await requireProtection(ofKeysIn: restore.reading, in: state)
         }
-        return ArchiveRequest(.restore(restore))
+        restore.closesSlots = request.policy.closesSlots ?? view.state.closesByDefault(restore)
+        let resolved = ArchiveRequest(.restore(restore))
+        // Check before the plan, because primaries of an older release could not count the keys.
+        guard resolved.level <= state.featureLevel else { throw .needs(resolved.level) }
+        return resolved
     }
 
     /// Refuses to restore keys into a cluster without authentication, unless the original cluster

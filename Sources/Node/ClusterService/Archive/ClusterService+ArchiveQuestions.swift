@@ -7,6 +7,16 @@ import EmberCluster
 import KeyArchive
 import RDBFormat
 
+/// What a restore would change in one shard.
+struct ShardPreview {
+    let shard: ShardID
+    /// The slots that ``counts`` covers.
+    let slots: SlotSet
+    let counts: ArchiveCounts
+    /// Examples of the keys that the restore would replace.
+    let replaced: [[UInt8]]
+}
+
 extension ClusterService {
     /// How often a restore point is attempted. An attempt fails if slots change owners during the
     /// pause, or a primary is late.
@@ -79,23 +89,40 @@ extension ClusterService {
     /// Asks each primary to count the keys that the restore would change. Counting stops after
     /// ``ArchiveQuestion/previewTime``.
     ///
-    /// - Returns: The counts of each shard that has answered, and the slots that they cover.
+    /// - Returns: The counts of each shard that has answered.
     /// - Throws: The first error of a primary, such as a damaged object.
     func preview(
         _ request: RestoreRequest, in view: ClusterView
-    ) async throws(ClusterError) -> [(shard: ShardID, slots: SlotSet, counts: ArchiveCounts)] {
+    ) async throws(ClusterError) -> [ShardPreview] {
         let shards = view.state.owners(of: request.slots)
         let answers = await survey(
             .archive(.preview(request)), of: shards.map(\.primary), in: view, width: .max)
-        var found: [(shard: ShardID, slots: SlotSet, counts: ArchiveCounts)] = []
+        var found: [ShardPreview] = []
         for shard in shards {
             switch answers[shard.primary] {
-            case .archive(.counts(let slots, let counts))?: found.append((shard.id, slots, counts))
+            case .archive(.counts(let slots, let counts, let replaced))?:
+                found.append(
+                    ShardPreview(shard: shard.id, slots: slots, counts: counts, replaced: replaced))
             case .archive(.failed(let error))?: throw error
             default: continue
             }
         }
         return found
+    }
+
+    /// Examples of those among the keys that the cluster has. Primaries that do not answer are
+    /// left out.
+    func examples(among keys: [SampleKey], in view: ClusterView) async -> [[UInt8]] {
+        var names: [[UInt8]] = []
+        for shard in view.state.shards where names.count < KeyJobResult.sampleLimit {
+            let own = keys.filter {
+                view.state.slots.owner(of: keySlot($0.name, in: $0.database)) == shard.id
+            }
+            guard !own.isEmpty else { continue }
+            let answers = await survey(.archive(.find(own)), of: [shard.primary], in: view)
+            if case .archive(.counts(_, _, let found))? = answers[shard.primary] { names += found }
+        }
+        return ArchiveResponder.examples(of: names)
     }
 
     /// The databases that may have keys at the moment to be restored, as far as a few seconds of

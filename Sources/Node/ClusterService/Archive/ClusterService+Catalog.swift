@@ -243,11 +243,13 @@ extension ClusterService {
         // is refused now, it keeps retrying instead of failing halfway.
         let location =
             isWriting ? archive.location : archive.location.detectingRefusals(in: catalog.names)
-        return try await ArchiveReader(
+        let reader = try await ArchiveReader(
             reading, in: catalog.applyingRemovals(of: view.state), at: location,
             archive.settings.reader,
             seed: control.randomNumber(), into: request == nil ? nil : view.state.settings.keyspace,
             database: request?.database)
+        reader.selection = request?.keys
+        return reader
     }
 
     /// The users, functions and settings that belong to the keys of a restore.

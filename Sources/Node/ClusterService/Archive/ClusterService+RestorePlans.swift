@@ -8,8 +8,6 @@ import KeyArchive
 import RDBFormat
 
 extension ClusterService {
-    private typealias ShardCounts = (shard: ShardID, slots: SlotSet, counts: ArchiveCounts)
-
     /// Adds the steps, blockers and warnings of a restore, and in a dry run its counts.
     func check(
         _ request: RestoreRequest, in view: ClusterView, into plan: inout ChangePlan
@@ -43,7 +41,7 @@ extension ClusterService {
         let isLimited = shards.contains { memory[$0.primary]?.limit.byteCount ?? 0 > 0 }
         let isAccepted = context?.overrides.contains(.noMemory) == true
         guard isDryRun || isLimited && !isAccepted && plan.blockers.isEmpty else { return }
-        let found: [ShardCounts]
+        let found: [ShardPreview]
         do { found = try await preview(request, in: view) } catch {
             guard case .blocked = error else { throw error }
             if request.reading.cluster != state.id, let name = error.damagedObject {
@@ -63,13 +61,16 @@ extension ClusterService {
             return plan.blockers.append(error)
         }
         Self.add(found, of: request, by: mapping, memory: memory, in: state, to: &plan)
+        if mayReadKeys {
+            plan.replacedKeys = ArchiveResponder.examples(of: found.flatMap(\.replaced))
+        }
         if request.isPerShard { plan.restore?.shards = catalog?.moments(of: request.reading) ?? [] }
     }
 
     /// Adds the primaries' key counts to the plan, and reports if the keys would not fit in memory
     /// or if there are none to restore.
     private static func add(
-        _ found: [ShardCounts], of request: RestoreRequest, by mapping: KeyMapping,
+        _ found: [ShardPreview], of request: RestoreRequest, by mapping: KeyMapping,
         memory: [NodeID: NodeMemory], in state: ClusterState, to plan: inout ChangePlan
     ) {
         var whole = ChangePlan.RestorePreview(request: request)

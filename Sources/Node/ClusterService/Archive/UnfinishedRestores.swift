@@ -11,6 +11,11 @@ extension Job {
         restoreRequest?.slots ?? importRequest?.upload?.slots
     }
 
+    /// Why a restore cannot resume this unfinished one, as a clause.
+    var noteOnClientKeys: String {
+        "clients may have written some of them since operation \(id) stopped"
+    }
+
     /// Whether this job restores all keys that the other one was to restore.
     ///
     /// The source must be the same. Otherwise an operator who forgets to name the old cluster would
@@ -27,6 +32,7 @@ extension Job {
         guard let earlier = other.restoreRequest else { return false }
         return request.reading.cluster == earlier.reading.cluster
             && (request.pattern == nil || request.pattern == earlier.pattern)
+            && (request.keys == nil || request.keys == earlier.keys)
             && (request.database == nil || request.database == earlier.database)
     }
 }
@@ -34,9 +40,12 @@ extension Job {
 extension ClusterState {
     /// The restores that have failed or were cancelled, and that no later one makes up for. The
     /// newest comes first.
-    var unfinishedRestores: [Job] {
+    var unfinishedRestores: [Job] { unfinishedRestores(without: nil) }
+
+    /// Like ``unfinishedRestores``, as if this job had not started.
+    func unfinishedRestores(without ignored: JobID?) -> [Job] {
         var unfinished: [Job] = []
-        let restores = jobs.filter { $0.restoredSlots != nil }
+        let restores = jobs.filter { $0.restoredSlots != nil && $0.id != ignored }
         for job in restores.sorted(by: { $0.revision < $1.revision }) {
             if job.status.isEnded, job.status != .succeeded {
                 unfinished.insert(job, at: 0)
@@ -71,7 +80,7 @@ extension ClusterState {
         {
             return SlotSet()
         }
-        let isFiltered = request.pattern != nil || request.database != nil && hasDatabases
+        let isFiltered = request.isFiltered || request.database != nil && hasDatabases
         return isFiltered || request.isPerShard || request.isOfPartialBackup
             ? SlotSet() : request.slots
     }
@@ -101,13 +110,15 @@ extension RestoreRequest {
     func hasSameKeys(as other: RestoreRequest) -> Bool {
         reading.cluster == other.reading.cluster && reading.cuts == other.reading.cuts
             && (!reading.cuts.isEmpty || reading.backup == other.reading.backup)
-            && pattern == other.pattern && slots == other.slots && database == other.database
+            && pattern == other.pattern && keys == other.keys && slots == other.slots
+            && database == other.database
     }
 }
 
 extension ChangePlan {
-    /// Adds a blocker if the slots have keys. If an unfinished run of the same restore found them
-    /// empty, it only warns, because that run may have written the keys.
+    /// Adds a blocker if the slots have keys. It only warns if they come from an unfinished run of
+    /// the same restore. A restore that closes its slots must be sure of that, so it needs them to
+    /// have stayed closed.
     mutating func checkKeys(
         _ count: UInt64, in slots: SlotSet, beside request: RestoreRequest, _ state: ClusterState
     ) {
@@ -116,16 +127,19 @@ extension ChangePlan {
             state.jobRecords.archiveJobs[$0.id]?.isWriting == true
                 && $0.restoreRequest?.onConflict == .refuse
         }
-        if let same = earlier.first(where: { $0.restoreRequest?.hasSameKeys(as: request) == true })
-        {
-            return warnings.append(.repeatsRestore(same.id, keyCount: count))
+        let kind = Job.Kind.archive(ArchiveRequest(.restore(request)))
+        let same = earlier.first { $0.kind.isSameRestore(as: kind) }
+        if let resumed = request.closesSlots ? state.attempt(resumedBy: kind, in: slots) : same {
+            return warnings.append(.repeatsRestore(resumed.id, keyCount: count))
         }
-        let note = earlier.first.map {
-            """
-            to resume operation \($0.id), repeat the restore with exactly the time and options \
-            of that operation
-            """
-        }
+        let note =
+            same.map(\.noteOnClientKeys)
+            ?? earlier.first.map {
+                """
+                to resume operation \($0.id), repeat the restore with exactly the time and \
+                options of that operation
+                """
+            }
         var advice =
             "set on_conflict to keep or replace to choose what happens to keys that already exist"
         if request.reading.cluster != state.id, request.slots == .all, request.parts.isEmpty {

@@ -17,16 +17,16 @@ extension FindingRules {
                 remedy: advice?.remedy ?? "wait until the operation has finished",
                 .only(advice?.command ?? show))
         }
-        let restore =
-            job?.restoreRequest?.isClusterRecovery == true
-            ? "fix the operation's error, and run 'emberctl recover cluster' again"
-            : job?.adviceToUploadAgain ?? "restore their keys with 'emberctl restore --close-slots'"
+        var restore = "restore their keys with 'emberctl restore --close-slots'"
+        if let job, !job.isStepOfRecovery, job.restoreRequest != nil || job.importRequest != nil {
+            restore = state.adviceToFinish(job)
+        }
         return Finding(
             .slotsClosed, of: subject, since: job?.createdAt,
             "operation \(closure.id) has ended, and has left \(closed)",
             remedy: """
-                \(restore), which opens the slots afterwards; to accept that keys are missing, run \
-                'emberctl slots open'
+                \(restore); the slots open when it has succeeded; to accept that keys are missing, \
+                run 'emberctl slots open'
                 """,
             job == nil ? .empty : .only(show))
     }

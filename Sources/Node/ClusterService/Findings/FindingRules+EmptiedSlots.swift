@@ -31,10 +31,8 @@ extension FindingRules {
         }
         return reported.compactMap { job in
             guard let end = job.endedAt, wallTime - end < Self.lossMemory else { return nil }
-            let command =
-                job.restoreRequest?.isClusterRecovery == true ? "recover cluster" : "restore"
-            let noun = job.adviceToUploadAgain == nil ? "restore" : "import"
-            let advice = job.adviceToUploadAgain ?? "run the same emberctl \(command) command again"
+            let noun = job.importRequest?.upload?.isOfBackup == false ? "import" : "restore"
+            let advice = state.adviceToFinish(job)
             return Finding(
                 .restoreUnfinished, of: "operation:\(job.id)", since: end,
                 "the \(noun) \(job.id) has not finished, so keys may be missing",

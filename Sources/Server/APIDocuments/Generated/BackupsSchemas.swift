@@ -338,23 +338,33 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
     public var pattern: String?
     /// The encoding of `pattern`. Use `base64` for a binary pattern.
     public var pattern_encoding: String?
+    /// Beta. Restores only the keys with exactly these names, up to 32 KiB in total. In the
+    /// keyspace `databases`, the names apply to every restored database. Cannot be combined with
+    /// `pattern` or `slots`, and needs feature level 8. When reading the operation, users other
+    /// than admins see `(redacted)`.
+    public var keys: [String]?
+    /// Beta. The encoding of all `keys`. Use `base64` for binary names.
+    public var keys_encoding: String?
     /// The database to restore. If both the archive and this cluster use the keyspace `databases`,
     /// the default is all databases. If only the archive does, this is the database to read, and it
     /// is required. If only this cluster does, it is the database to write, and defaults to 0.
     /// Between two sharded clusters, it must be 0.
     public var database: Int?
     /// How to handle keys that already exist. `keep` leaves them unchanged, and `replace`
-    /// overwrites them. `refuse` (the default) requires the cluster to be empty at the start, and
-    /// keeps keys that clients write during the restore. A restore never deletes keys that are not
-    /// in the archive.
+    /// overwrites them. `refuse` (the default) requires the restored slots to be empty, and closes
+    /// them to clients unless `close_slots` is false. If a client writes a key before they are
+    /// closed, the restore fails without writing, and opens them again. A restore never deletes
+    /// keys that are not in the archive.
     public var on_conflict: String?
     /// Allows an empty cache to evict restored keys that exceed its `maxmemory`. By default, a lack
     /// of memory blocks the restore. Ignored if you set `slots`, or an `on_conflict` other than
     /// `refuse`.
     public var allow_eviction: Bool?
     /// Beta. Closes the restored slots, or the restored database, to clients until the restore has
-    /// succeeded. If it fails or is cancelled, they stay closed. Required to restore slots that an
-    /// earlier operation has left closed. Defaults to false.
+    /// succeeded. If it fails or is cancelled, they stay closed. Defaults to true if `on_conflict`
+    /// is `refuse`, and otherwise to false. Set it to take over slots that an earlier operation has
+    /// left closed; only a restore with `refuse` that repeats that operation, or has no `pattern`
+    /// or `keys`, does so by default.
     public var close_slots: Bool?
     /// Restores only keys in these slots, and only these slots must be empty. Both the archive and
     /// this cluster must use the keyspace `slots`. Defaults to all slots.
@@ -376,6 +386,8 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
         recover_cluster: Bool? = nil,
         pattern: String? = nil,
         pattern_encoding: String? = nil,
+        keys: [String]? = nil,
+        keys_encoding: String? = nil,
         database: Int? = nil,
         on_conflict: String? = nil,
         allow_eviction: Bool? = nil,
@@ -391,6 +403,8 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
         self.recover_cluster = recover_cluster
         self.pattern = pattern
         self.pattern_encoding = pattern_encoding
+        self.keys = keys
+        self.keys_encoding = keys_encoding
         self.database = database
         self.on_conflict = on_conflict
         self.allow_eviction = allow_eviction

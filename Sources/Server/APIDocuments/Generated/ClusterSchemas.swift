@@ -36,9 +36,10 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
     /// The restore's key pattern, if the request had a pattern.
     public var pattern: String?
     /// How to handle keys that already exist. `keep` leaves them unchanged, and `replace`
-    /// overwrites them. `refuse` (the default) requires the cluster to be empty at the start, and
-    /// keeps keys that clients write during the restore. A restore never deletes keys that are not
-    /// in the archive.
+    /// overwrites them. `refuse` (the default) requires the restored slots to be empty, and closes
+    /// them to clients unless `close_slots` is false. If a client writes a key before they are
+    /// closed, the restore fails without writing, and opens them again. A restore never deletes
+    /// keys that are not in the archive.
     public var on_conflict: String?
     /// The number of slots remaining in the current phase. It can increase after a failover.
     public var slots_left: Int
@@ -422,6 +423,10 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
     public var shard_recovery: ShardRecoveryDocument?
     /// Beta. For a restore: the keys that would be written.
     public var restore: RestorePreviewDocument?
+    /// Beta. For a restore: examples of the existing keys that would be overwritten, with names
+    /// truncated to 256 bytes. For an upload, they are taken from its `sample_keys`. Omitted if
+    /// none was found.
+    public var replaced_keys: [KeyNameDocument]?
     /// Beta. For an import from a server that has answered: the method that the import would use.
     public var `import`: ImportPreviewDocument?
     /// Beta. For an export whose target has answered: what would happen to the target's keys.
@@ -439,6 +444,7 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
         matches: KeyOperationResultDocument? = nil,
         shard_recovery: ShardRecoveryDocument? = nil,
         restore: RestorePreviewDocument? = nil,
+        replaced_keys: [KeyNameDocument]? = nil,
         `import`: ImportPreviewDocument? = nil,
         export: ExportPreviewDocument? = nil,
         clients: ClientsDocument? = nil,
@@ -451,6 +457,7 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
         self.matches = matches
         self.shard_recovery = shard_recovery
         self.restore = restore
+        self.replaced_keys = replaced_keys
         self.`import` = `import`
         self.export = export
         self.clients = clients
@@ -1772,6 +1779,20 @@ public struct RestoredShardDocument: Codable, Hashable, Sendable {
     }
 }
 
+/// A key of an upload.
+public struct SampleKeyDocument: Codable, Hashable, Sendable {
+    /// The name in Base64 (RFC 4648, section 4).
+    public var key: String
+    /// The key's database. Required in the keyspace `databases`, and omitted otherwise.
+    public var database: Int?
+
+    /// Creates the document. The server validates the values.
+    public init(key: String, database: Int? = nil) {
+        self.key = key
+        self.database = database
+    }
+}
+
 /// The plan or the progress of a shard recovery.
 public struct ShardRecoveryDocument: Codable, Hashable, Sendable {
     /// Where the keys come from.
@@ -2203,9 +2224,13 @@ public struct UploadDocument: Codable, Hashable, Sendable {
     /// Keeps existing keys and counts them as copied. By default, existing keys are overwritten.
     public var keep_existing: Bool?
     /// Beta. Closes the `slots` to clients until the import has succeeded. If it fails or is
-    /// cancelled, they stay closed. Required to import into slots that an earlier operation has
-    /// left closed. Defaults to false.
+    /// cancelled, they stay closed. Defaults to true unless you set `merge`. Set it to take over
+    /// slots that an earlier operation has left closed; only an upload without `merge` that repeats
+    /// that operation, or has all keys of a backup, does so by default.
     public var close_slots: Bool?
+    /// Beta. Some keys of the files, up to 256 KiB in total. A dry run looks them up, and lists
+    /// some of those that would be overwritten in `replaced_keys`. Ignored otherwise.
+    public var sample_keys: [SampleKeyDocument]?
 
     /// Creates the document. The server validates the values.
     public init(
@@ -2217,7 +2242,8 @@ public struct UploadDocument: Codable, Hashable, Sendable {
         slot_persistent_byte_counts: [UInt64]? = nil,
         origin: UploadOriginDocument? = nil,
         keep_existing: Bool? = nil,
-        close_slots: Bool? = nil
+        close_slots: Bool? = nil,
+        sample_keys: [SampleKeyDocument]? = nil
     ) {
         self.name = name
         self.byte_count = byte_count
@@ -2228,6 +2254,7 @@ public struct UploadDocument: Codable, Hashable, Sendable {
         self.origin = origin
         self.keep_existing = keep_existing
         self.close_slots = close_slots
+        self.sample_keys = sample_keys
     }
 }
 

@@ -48,7 +48,7 @@ extension ImportRequestDocument {
                 slots: uploaded.slots == .all
                     ? nil : uploaded.slots.ranges.map { SlotRangeInput($0) })
             upload?.keep_existing = uploaded.keepsExisting ? true : nil
-            upload?.close_slots = request.closesSlots ? true : nil
+            if request.closesSlots || !request.merges { upload?.close_slots = request.closesSlots }
             upload?.origin = uploaded.origin.map(UploadOriginDocument.init)
         }
     }
@@ -69,7 +69,8 @@ extension ImportRequestDocument {
             request.slotPersistentByteCounts = try SlotWeights(
                 upload?.slot_persistent_byte_counts, at: "/upload/slot_persistent_byte_counts")
             request.allowsEviction = allow_eviction ?? false
-            request.closesSlots = upload?.close_slots ?? false
+            request.closesSlots = upload?.close_slots
+            request.sampleKeys = try upload?.sampleKeys() ?? []
             request.settings = try settings?.change
             return request
         }

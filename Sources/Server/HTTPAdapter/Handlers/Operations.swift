@@ -69,6 +69,9 @@ extension ControlHandlers {
         let reader = reader(request, of: view, isListed: isListed)
         var document = OperationDocument(job, in: view)
         job.kind.documented.describe(job, in: &document, for: reader)
+        if let advice = view.state.sentenceToFinish(job), let detail = document.error?.detail {
+            document.error?.detail = "\(detail)\(detail.hasSuffix(".") ? "" : ".") \(advice)"
+        }
         // A drain is done by a failover or a migration, but it was not asked for as one.
         if case .drain(let node) = job.purpose {
             document.subject = "node:\(node)"

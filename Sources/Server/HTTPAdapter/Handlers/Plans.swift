@@ -17,6 +17,11 @@ extension DryRunDocument {
                 $0.found.result, slotsDone: $0.found.slots.count, of: $0.slotCount, in: $0.database)
         }
         restore = change.restore.map(RestorePreviewDocument.init)
+        if !change.replacedKeys.isEmpty {
+            replaced_keys = change.replacedKeys.map {
+                KeyNameDocument($0, limit: KeyJobResult.sampleByteLimit)
+            }
+        }
         `import` = change.sourceAbilities.map(ImportPreviewDocument.init)
         export = change.export.map(ExportPreviewDocument.init)
         shard_recovery = change.shardRecovery.map(ShardRecoveryDocument.init)

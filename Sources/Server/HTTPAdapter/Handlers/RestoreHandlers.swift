@@ -59,13 +59,14 @@ extension RestoreRequestDocument {
         request.isClusterRecovery = recover_cluster ?? false
         request.timeText = { RFC3339.string(milliseconds: $0) }
         request.policy.pattern = try KeyPattern(text: pattern, encoding: pattern_encoding).bytes
+        request.policy.keys = try exactKeys()
         request.policy.database = try database.flatMap { number throws(Problem) in
             Database(try number.limited(to: 0...1_023, at: "/database"))
         }
         request.policy.onConflict =
             try on_conflict?.choice(\RestoreRequest.Conflict.name, at: "/on_conflict") ?? .refuse
         request.policy.allowsEviction = allow_eviction ?? false
-        request.policy.closesSlots = close_slots ?? false
+        request.policy.closesSlots = close_slots
         guard slots?.isEmpty != true else {
             throw Problem(fault: "must contain at least one slot", at: "/slots")
         }
@@ -127,9 +128,15 @@ extension RestoreRequestDocument {
         pattern_encoding = shown?.encoding
         database = request.database?.index
         if request.allowsEviction { allow_eviction = true }
-        if request.closesSlots { close_slots = true }
+        if request.closesSlots || request.onConflict == .refuse {
+            close_slots = request.closesSlots
+        }
         if request.isClusterRecovery { recover_cluster = true }
-        if request.slots != .all { slots = request.slots.ranges.map { SlotRangeInput($0) } }
+        if let selection = request.keys {
+            show(selection, mayReadKeys: reader.mayReadKeys)
+        } else if request.slots != .all {
+            slots = request.slots.ranges.map { SlotRangeInput($0) }
+        }
     }
 }
 

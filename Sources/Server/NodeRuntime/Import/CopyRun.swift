@@ -98,6 +98,17 @@ final class CopyRun: Sendable {
         }
     }
 
+    /// For an upload whose closure is in force, and that has written nothing yet.
+    private func requireNoClientKeys() async throws(ImportError) {
+        let count: UInt64
+        do throws(ClusterError) {
+            count = try await service.clientKeyCount(beside: job)
+        } catch {
+            throw .interrupted("cannot count the keys of the cluster: \(error.clause)")
+        }
+        guard count == 0 else { throw .notEmpty(Int(clamping: count)) }
+    }
+
     private func inspect(
         _ known: SourceTopology?, isFirst: Bool
     ) async throws(ImportError) -> Inspection {
@@ -125,6 +136,7 @@ final class CopyRun: Sendable {
             file.withLock { $0 = opened }
             subject = .file(byteCount: opened.byteCount)
         } else {
+            if isFirst { try await requireNoClientKeys() }
             subject = .upload(mayEvict: await primaries.hasCache())
         }
         let needsCount = job.importRequest?.closesEmptyCluster == true

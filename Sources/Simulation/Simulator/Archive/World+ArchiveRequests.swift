@@ -117,17 +117,36 @@ extension World {
 
     private func restore(_ number: Int) async {
         guard let moments = storage.archive?.moments, !moments.isEmpty else { return }
+        let moment = moments[number / 2 % moments.count]
+        if plan.archive?.closesSlots == true, number.isMultiple(of: 5) {
+            await restoreIntoUsedSlots(moment)
+        }
         await insist { api in
-            let moment = moments[number / 2 % moments.count]
-            guard let reading = try? await api.service.reading(of: moment, in: nil) else {
-                return nil
-            }
-            var wanted = RestoreRequest(reading)
+            guard var wanted = await restoreRequest(of: moment, through: api) else { return nil }
             wanted.onConflict = number.isMultiple(of: 2) ? .keep : .replace
-            wanted.closesSlots = plan.archive?.closesSlots == true
-            // Other checkers follow the keys of clients, and know of no restore.
-            if plan.clients.data + plan.clients.openSlots > 0 { wanted.pattern = SavedKeys.pattern }
             return .restore(wanted)
         }
+    }
+
+    /// Starts a restore that expects empty slots, without its plan. That is what happens when
+    /// clients write their first keys just after the plan has counted none.
+    private func restoreIntoUsedSlots(_ moment: RestoreMoment) async {
+        guard let contact = drawContact(), let api = api(of: contact),
+            let wanted = await restoreRequest(of: moment, through: api)
+        else { return }
+        let kind = Job.Kind.archive(ArchiveRequest(.restore(wanted)))
+        let job = makeJob(kind, at: contact, using: &faultRandom)
+        _ = try? await api.control.call(.propose(.createJob(job)))
+    }
+
+    private func restoreRequest(
+        of moment: RestoreMoment, through api: ServiceAPI
+    ) async -> RestoreRequest? {
+        guard let reading = try? await api.service.reading(of: moment, in: nil) else { return nil }
+        var wanted = RestoreRequest(reading)
+        wanted.closesSlots = plan.archive?.closesSlots == true
+        // Other checkers follow the keys of clients, and know of no restore.
+        if plan.clients.data + plan.clients.openSlots > 0 { wanted.pattern = SavedKeys.pattern }
+        return wanted
     }
 }

@@ -11,6 +11,9 @@ import ShardReplication
 /// Keys that were to be kept, and those that do not match, are untouched, and nothing else is left
 /// behind. That holds for a slot until a replica takes it over that was not in sync. No job fails,
 /// unless an operator, retention or a fault has taken what it reads.
+///
+/// A restore that expects empty slots never begins to write while a primary has a key in them,
+/// because it would keep a client's value in place of the stored one. It fails instead.
 final class RestoreChecker: Checker {
     private struct Check: Hashable {
         let history: EmberCluster.History
@@ -73,6 +76,12 @@ final class RestoreChecker: Checker {
             }
         }
         for former in entry.before.archiveJobs {
+            if former.request.restore?.onConflict == .refuse, !former.record.isWriting,
+                entry.after.archiveJob(former.id)?.record.isWriting == true
+            {
+                checkEmptySlots(for: former.id, in: entry.after, world)
+            }
+            if entry.after.jobs[former.id]?.hasFoundClientKeys == true { continue }
             switch entry.after.jobs[former.id]?.status {
             case .succeeded?:
                 // The ``KeyChecker`` follows the keys of a lost shard.
@@ -102,6 +111,16 @@ final class RestoreChecker: Checker {
                 world.fail(.archiveJobFails, "job \(former.id) has failed: \(error)")
             default: continue
             }
+        }
+    }
+
+    private func checkEmptySlots(for job: JobID, in state: ClusterState, _ world: World) {
+        for slot in world.plan.keyspace.watchedSlots {
+            let primary = state.slots.owner(of: slot).flatMap { state.shards[$0]?.primary }
+            let owner = world.nodes.compactMap(\.process).first { $0.identity.node == primary }
+            guard owner?.keyspace.dump(slot).isEmpty == false else { continue }
+            return world.fail(
+                .restoreIncomplete, "restore \(job) expects empty slots, but slot \(slot) has keys")
         }
     }
 

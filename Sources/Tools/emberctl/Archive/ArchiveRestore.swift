@@ -2,6 +2,7 @@ import APIDocuments
 import ArgumentParser
 import EmberCluster
 import HostSystem
+import JSONCoding
 import KeyArchive
 
 /// The options of a restore from the archive, which the nodes carry out.
@@ -90,7 +91,7 @@ extension RestoreRequestDocument {
         let body = self
         var restore = Change(inArchive: try APIRequest("POST", "/v1/restores", json: body), "")
         restore.describe = { plan, topology in
-            RestorePlan.closingLines(of: plan, in: topology) + body.lines(with: plan.restore)
+            RestorePlan.closingLines(of: plan, in: topology) + body.lines(of: plan)
         }
         if recover_cluster == true { restore.unplannedSteps = ["show the result of the recovery"] }
         restore.amend = { $0.suggestSkipping() }
@@ -137,22 +138,28 @@ extension DryRunDocument {
 extension RestoreRequestDocument {
     mutating func add(_ policy: RestorePolicy) {
         pattern = policy.pattern.map { String(decoding: $0, as: UTF8.self) }
+        if let names = policy.keys?.names {
+            keys = names.map { Base64.string($0) }
+            keys_encoding = SlotKeyDocument.Encoding.base64.rawValue
+        }
         if policy.slots != .all { slots = policy.slots.ranges.map { SlotRangeInput($0) } }
         database = policy.database?.index
         on_conflict = "\(policy.onConflict)"
         if policy.allowsEviction { allow_eviction = true }
-        if policy.closesSlots { close_slots = true }
+        close_slots = policy.closesSlots
         with = policy.added.map(\.rawValue).withoutRepeats
         skip = policy.skipped.map(\.rawValue)
     }
 
     /// The steps of its plan.
-    func lines(with preview: RestorePreviewDocument?) -> [StyledText] {
+    func lines(of plan: DryRunDocument) -> [StyledText] {
+        let preview = plan.restore
         let name =
             backup_id.map { "the backup \(Format.operationID($0))" }
             ?? point.map { "the restore point \($0)" }
+        let named = self.keys.map { Format.count($0.count, "named key") }
         let keys =
-            (pattern.map { "the keys that match '\($0)'" } ?? "all keys")
+            (pattern.map { "the keys that match '\($0)'" } ?? named ?? "all keys")
             + (database.map { " (database \($0))" } ?? "")
         let time = (preview?.at ?? at).map { " as of \($0)" } ?? ""
         var lines: [StyledText] = ["restore \(keys)\(time)"]
@@ -165,6 +172,7 @@ extension RestoreRequestDocument {
         if !origin.isEmpty { lines.append("  from \(origin.joined(separator: " of "))") }
         guard let preview else { return lines }
         lines += (preview.shardLines + preview.lines).map { "  \($0)" }
+        lines += RestorePlan.replacingLines(of: plan)
         if let parts = preview.with {
             lines.append(
                 """

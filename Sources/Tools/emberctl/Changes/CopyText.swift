@@ -91,6 +91,16 @@ extension ImportDocument: OperationText {
 }
 
 extension OperationDocument {
+    /// How to finish a cancelled restore from the archive, as a clause; nil for other operations.
+    /// A failed restore has such advice in its error.
+    var adviceOnCancelledRestore: String? {
+        guard state == "cancelled", let restore = request?.restore else { return nil }
+        let isTime = restore.at != nil && restore.at != "latest-per-shard"
+        let option = isTime ? ", with the time \(restore.at ?? "")" : ""
+        return (restore.close_slots == true ? "the slots stay closed" : "keys may be missing")
+            + "; to finish the restore, run the same command again\(option)"
+    }
+
     /// What to do about the slots that an import has left closed, as a clause; nil if it has not.
     var adviceOnClosedSlots: String? {
         guard !isRunning, self.import?.is_closed_to_writes == true else { return nil }

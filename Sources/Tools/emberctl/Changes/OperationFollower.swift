@@ -71,6 +71,7 @@ struct OperationFollower {
                 : "the \(operation.noun) has failed: \(detail)",
             details: operation.blockers.map(\.message).filter { !detail.contains($0) },
             hint: operation.adviceOnClosedSlots.map { "the slots stay closed to writes; \($0)" }
+                ?? operation.adviceOnCancelledRestore
                 ?? operation.blockers.lazy.compactMap(\.hint).first
                 ?? "'emberctl operation show \(operation.id)' shows the details")
     }

@@ -20,7 +20,10 @@ final class BackupUpload: Upload {
     /// The slots of the backup that have keys.
     let usedSlots: SlotSet
     let mapping: KeyMapping
+    /// Some keys that the restore would write, for its dry run.
+    let samples: [SampleKeyDocument]
     private let pattern: [UInt8]?
+    private let keys: ExactKeys?
     private let backup: any SavedBackup
     private let files: [(file: BackupManifest.File, byteCount: Int)]
     /// The last piece and what was read beyond it, from this offset of the upload on.
@@ -31,7 +34,7 @@ final class BackupUpload: Upload {
     /// Verifies all files, and takes those that have keys of the slots.
     init(
         verifying backup: any SavedBackup, slots: SlotSet, matching pattern: [UInt8]? = nil,
-        by mapping: KeyMapping = .slots
+        keys: ExactKeys? = nil, by mapping: KeyMapping = .slots
     ) throws {
         let manifest = backup.manifest
         let chosen = try manifest.files(with: slots)
@@ -39,8 +42,9 @@ final class BackupUpload: Upload {
         let uploaded = SlotSet(documents: chosen.flatMap(\.slots))
         var counts = ArchiveCounts()
         var used = SlotSet()
-        var converted = MappedFile(by: mapping, matching: pattern)
+        var converted = MappedFile(by: mapping, matching: pattern, keys: keys)
         var memory = SlotMemory()
+        var sample = KeySample()
         var sizes: [String: Int] = [:]
         let now = NodeClock.wallMilliseconds()
         var tally = KeyTally(at: now)
@@ -57,6 +61,7 @@ final class BackupUpload: Upload {
                 return
             }
             counts.createdCount += 1
+            sample.add(key.name, in: key.database)
             if !key.hasExpiringFields {
                 tally.count(in: slot, expiry: key.expiry == 0 ? nil : key.expiry)
             }
@@ -67,12 +72,14 @@ final class BackupUpload: Upload {
                 throw CommandError(
                     "the --match pattern takes too long to evaluate; use a simpler pattern")
             }
-            if piece.isEmpty { converted = MappedFile(by: mapping, matching: pattern) }
+            if piece.isEmpty { converted = MappedFile(by: mapping, matching: pattern, keys: keys) }
         }
         if memory.hasDamagedValue { throw CommandError(ImportedKey.damagedValue) }
         self.tally = tally
         self.counts = counts
         self.pattern = pattern
+        self.keys = keys
+        samples = sample.documents
         self.mapping = mapping
         usedSlots = used
         self.backup = backup
@@ -85,22 +92,25 @@ final class BackupUpload: Upload {
             """
         let targets = slots.intersection(mapping.targetSlots)
         document = UploadDocument(
-            name: Self.name(of: backup, matching: pattern, by: mapping),
+            name: Self.name(of: backup, matching: pattern, keys: keys, by: mapping),
             byte_count: byteCount, key_count: keyCount,
             slots: targets == .all ? nil : targets.ranges.map { SlotRangeInput($0) },
             slot_byte_counts: memory.byteCounts)
         document.slot_persistent_byte_counts = memory.persistentByteCounts
-        document.origin = manifest.origin(completeIn: pattern == nil ? uploaded : SlotSet())
+        document.origin = manifest.origin(
+            completeIn: pattern == nil && keys == nil ? uploaded : SlotSet())
     }
 
     /// Uploads with different bytes need different names. Every role can read the name, so it has
-    /// only a checksum of the pattern.
+    /// only a checksum of the pattern or the keys.
     private static func name(
-        of backup: any SavedBackup, matching pattern: [UInt8]?, by mapping: KeyMapping
+        of backup: any SavedBackup, matching pattern: [UInt8]?, keys: ExactKeys?,
+        by mapping: KeyMapping
     ) -> String {
         let database = mapping.database.map { "-database-\($0)" } ?? ""
         let match = pattern.map { "-match-\(crc32c($0))" } ?? ""
-        return "backup-\(backup.identity)\(database)\(match)"
+        let names = keys.map { "-keys-\(crc32c($0.wireBytes))" } ?? ""
+        return "backup-\(backup.identity)\(database)\(match)\(names)"
     }
 
     /// The body of the request that sends the piece at this offset. Files can be read only from
@@ -133,7 +143,7 @@ final class BackupUpload: Upload {
 
     private func open(_ file: BackupManifest.File) -> SavedBackup.Input {
         let input = backup.open(file)
-        var converted = MappedFile(by: mapping, matching: pattern)
+        var converted = MappedFile(by: mapping, matching: pattern, keys: keys)
         return {
             while case let piece = try input(), !piece.isEmpty {
                 let bytes = try converted.convert(piece)

@@ -2,6 +2,7 @@ import APIDocuments
 import ArgumentParser
 import EmberCluster
 import HostSystem
+import JSONCoding
 import KeyArchive
 
 extension RestoredPart: ExpressibleByArgument {}
@@ -32,8 +33,9 @@ struct Restore: ParsableCommand {
             Verifies the data, shows the plan, and asks for confirmation. A full restore of \
             another cluster into an empty cluster includes users, tokens, functions and settings. \
             Otherwise these are left unchanged. A restore never removes a key, but '--on-conflict \
-            replace' overwrites keys of the same name. If the restore is interrupted, run the same \
-            command again.
+            replace' overwrites keys of the same name. Without --on-conflict, the slots must be \
+            empty, and are closed to clients until the restore has succeeded. If the restore is \
+            interrupted, run the same command again.
             """)
 
     @Argument(help: "The directory of a backup.", completion: .directory)
@@ -62,6 +64,17 @@ struct Restore: ParsableCommand {
     var match: String?
 
     @Option(
+        name: .customLong("key"),
+        help: ArgumentHelp(
+            "Restores only the key with exactly this name. May be repeated.", valueName: "name"))
+    var keyNames: [String] = []
+
+    @Option(
+        name: .customLong("key-base64"),
+        help: ArgumentHelp("Like --key, for a binary name in Base64.", valueName: "name"))
+    var encodedKeyNames: [String] = []
+
+    @Option(
         help: ArgumentHelp(
             """
             Allows restoring into a cluster that contains keys, and sets how to handle keys that \
@@ -86,11 +99,13 @@ struct Restore: ParsableCommand {
     var allowEviction = false
 
     @Flag(
+        inversion: .prefixedNo,
         help: """
-            Closes the restored slots to clients until the restore has succeeded. Also takes over \
-            slots that an earlier operation has left closed.
+            Closes the restored slots to clients until the restore has succeeded, and takes over \
+            slots that an earlier operation has left closed. By default, only a restore without \
+            --on-conflict closes its slots.
             """)
-    var closeSlots = false
+    var closeSlots: Bool?
 
     @OptionGroup var keys: KeyFileOption
     @OptionGroup(title: "From the archive") var archive: ArchiveRestore
@@ -102,6 +117,9 @@ struct Restore: ParsableCommand {
             throw ValidationError("Specify exactly one of a directory, --backup, --at or --point.")
         }
         guard match != "" else { throw ValidationError("--match needs a pattern.") }
+        guard try exactKeys() == nil || match == nil && slots == nil else {
+            throw ValidationError("--key cannot be combined with --match or --slots.")
+        }
         guard directory != nil else {
             guard keys.archiveKeyFile != nil else { return }
             throw ValidationError(
@@ -122,8 +140,26 @@ struct Restore: ParsableCommand {
         }
     }
 
-    private var policy: RestorePolicy {
+    /// Nil without `--key` and `--key-base64`.
+    private func exactKeys() throws -> ExactKeys? {
+        let names =
+            try keyNames.map { Array($0.utf8) }
+            + encodedKeyNames.map { text in
+                guard let name = Base64.bytes(text) else {
+                    throw ValidationError("--key-base64 needs a name in Base64.")
+                }
+                return name
+            }
+        guard !names.isEmpty else { return nil }
+        do throws(ClusterError) { return try ExactKeys(names) } catch {
+            guard case .invalidArgument(_, let message) = error else { throw error }
+            throw ValidationError("--key \(message).")
+        }
+    }
+
+    private func policy() throws -> RestorePolicy {
         var policy = RestorePolicy()
+        policy.keys = try exactKeys()
         policy.pattern = match.map { Array($0.utf8) }
         policy.slots = slots ?? .all
         policy.database = database
@@ -138,8 +174,10 @@ struct Restore: ParsableCommand {
     /// Whether the cluster may have keys, and so clients.
     private var merges: Bool { onConflict != nil }
 
+    private var closes: Bool { closeSlots ?? !merges }
+
     func run() throws {
-        guard let directory else { return try archive.run(policy, change, options) }
+        guard let directory else { return try archive.run(policy(), change, options) }
         if let operation = try load(directory) { try report(operation) }
     }
 
@@ -147,6 +185,7 @@ struct Restore: ParsableCommand {
     ///
     /// - Returns: The import when it has ended; nil after a dry run.
     func load(_ directory: String) throws -> OperationDocument? {
+        let policy = try policy()
         let backup = try keys.backup(in: directory)
         let client = try options.client()
         // A wrong address or token shows before the files are read.
@@ -154,7 +193,8 @@ struct Restore: ParsableCommand {
         let config: ClusterConfigDocument = try client.get("/v1/cluster/config")
         let mapping = try mapping(from: backup.manifest.keyspaceKind, to: config)
         let upload = try BackupUpload(
-            verifying: backup, slots: policy.slots, matching: policy.pattern, by: mapping)
+            verifying: backup, slots: policy.slots(by: mapping), matching: policy.pattern,
+            keys: policy.keys, by: mapping)
         let count = config.values["databases"].flatMap { Int("\($0)") } ?? 1
         if let refusal = mapping.refusal(of: upload.usedSlots, byDatabaseCount: count) {
             throw CommandError(refusal)
@@ -162,7 +202,7 @@ struct Restore: ParsableCommand {
         let parts = policy.parts(by: mapping, isForeign: isForeign, isEmpty: try isEmpty(client))
         var request = ImportRequestDocument(upload: upload.document, merge: merges)
         request.upload?.keep_existing = onConflict != .replace
-        request.upload?.close_slots = closeSlots ? true : nil
+        request.upload?.close_slots = closeSlots
         request.allow_eviction = allowEviction ? true : nil
         var plan = try RestorePlan(request, client: client)
         if parts.contains(.users) {
@@ -195,6 +235,7 @@ struct Restore: ParsableCommand {
         from source: KeyspaceKind, to config: ClusterConfigDocument
     ) throws -> KeyMapping {
         let hasDatabases = config.values["keyspace"].map { "\($0)" } == "databases"
+        let policy = try policy()
         do throws(ClusterError) {
             return try policy.mapping(from: source, to: hasDatabases ? .databases : .slots)
         } catch {
@@ -232,9 +273,10 @@ struct Restore: ParsableCommand {
         let settings: ClusterConfigDocument? = try? client.get("/v1/cluster/config")
         let evicts = (settings?.parameters?["maxmemory-policy"] ?? "noeviction") != "noeviction"
         // Clients may have deleted keys since the slots have opened. A cache evicts some.
-        let hasClients = merges || closeSlots
+        let hasClients = merges || closes
         guard !hasClients, !evicts, !allowEviction else {
-            let cause = hasClients ? "" : "; the missing keys were evicted to stay below maxmemory"
+            let isEvicted = !merges && (evicts || allowEviction)
+            let cause = isEvicted ? "; the missing keys were evicted to stay below maxmemory" : ""
             return Terminal.note("\("warning:", .yellow) \(message)\(cause)")
         }
         throw CommandError(
@@ -258,11 +300,14 @@ struct Restore: ParsableCommand {
             hasSucceeded ? ["The restore has \("succeeded", .green) in \(time): \(result)."] : []
         }
         guard !hasSucceeded else { return }
+        // The error of a failed restore says how to go on.
+        if let error = operation.error {
+            throw CommandError("the restore has failed: \(error.detail)")
+        }
         throw CommandError(
-            operation.error.map { "the restore has failed: \($0.detail)" }
-                ?? "the restore was cancelled",
-            hint: (closeSlots ? "the slots stay closed" : "the cluster may be missing keys")
-                + "; fix the cause, and run the same command again")
+            "the restore was cancelled",
+            hint: (closes ? "the slots stay closed" : "the cluster may be missing keys")
+                + "; to finish the restore, run the same command again")
     }
 }
 

@@ -77,7 +77,7 @@ struct RestorePlan {
     }
 
     mutating func addKeys(_ upload: BackupUpload) throws {
-        var own = try planKeys(under: settings)
+        var own = try planKeys(under: settings, samples: upload.samples)
         // What only the new settings bring about is avoided by leaving them out.
         let others =
             settings == nil || own.blockers.isEmpty
@@ -103,6 +103,7 @@ struct RestorePlan {
             let shard = topology.name(ofSubject: step.subject)
             lines.append("  slots \(Format.slots(step.slots)) into \(shard)")
         }
+        lines += Self.replacingLines(of: own)
         // The import runs already, and waits for the rest.
         if own.steps.isEmpty {
             let action = DryRunStepDocument.Action.importKeys.rawValue
@@ -122,6 +123,12 @@ struct RestorePlan {
         plan.steps.filter(\.closesSlots).map { $0.line(in: topology) }
     }
 
+    /// Names examples of the keys that the restore replaces.
+    static func replacingLines(of plan: DryRunDocument) -> [StyledText] {
+        guard let keys = plan.replaced_keys else { return [] }
+        return ["overwrite existing keys, such as:"] + keys.map { "  \($0.text)" }
+    }
+
     /// Says which parts of the backup a restore leaves out.
     static func keptLines(beside taken: [String]) -> [StyledText] {
         let kept = RestoredPart.allCases.map(\.rawValue).filter { !taken.contains($0) }
@@ -130,8 +137,11 @@ struct RestorePlan {
         return ["keep the cluster's current \(parts); to restore them too, use --with"]
     }
 
-    private func planKeys(under settings: ClusterConfigChangeDocument?) throws -> DryRunDocument {
+    private func planKeys(
+        under settings: ClusterConfigChangeDocument?, samples: [SampleKeyDocument]? = nil
+    ) throws -> DryRunDocument {
         var body = importRequest
+        if body.upload?.keep_existing != true { body.upload?.sample_keys = samples }
         body.settings = settings
         var request = try APIRequest("POST", "/v1/imports", json: body)
         // The node waits for a primary that does not answer.
@@ -157,6 +167,7 @@ struct RestorePlan {
         plan?.steps += next.steps
         plan?.blockers += next.blockers
         plan?.warnings += next.warnings
+        if let keys = next.replaced_keys { plan?.replaced_keys = keys }
     }
 
     /// Shows the plan and asks. Returns whether it is to be applied.

@@ -207,7 +207,9 @@ final class StubArchive: Sendable {
             case .archive(.pause): .archive(.done)
             case .archive(.mark): .archive(.cut(Self.cut(of: shard, in: view.state, at: time + 1)))
             case .archive(.probe): .archive(failure ?? .done)
-            case .archive(.preview): .archive(failure ?? .counts(counted, Self.counts))
+            case .archive(.preview(let restore)):
+                .archive(
+                    failure ?? .counts(counted, Self.counts, replaced: restore.keys?.names ?? []))
             default: nil
             }
         return answer.map { ServiceReply.answer($0.wireBytes) }
