@@ -17,6 +17,7 @@ import redis
 
 from Tests.System.Support.processes import Repeater, entered, wait_until
 from Tests.System.Support.resp import Client, Refusal, slot_of
+from Tests.System.Support.tools import Unavailable, conda_tools, name_of, programs_in
 from Tests.System.Support.workloads import KEYS, Ledger
 
 # The number of elements in the values of each hash tag. Each quarter of the slots has one tag.
@@ -34,6 +35,17 @@ redis.register_function('{name}_add', function(keys)
     return redis.call('incrby', keys[1], {step})
 end)
 """
+
+
+def program(name):
+    if name == "Redis 7":
+        return "redis-server"
+    if name == "Redis 6.2":
+        return str(conda_tools("redis-6.2", "redis-server=6.2") / "redis-server")
+    for path in programs_in("EMBER_TEST_SERVERS"):
+        if name_of(path).startswith(name):
+            return path
+    raise Unavailable(f"add a {name} to EMBER_TEST_SERVERS")
 
 
 class Side:

@@ -41,9 +41,10 @@ def begin(cluster, source, **options):
     return Import(cluster, {"source": source.address} | LOGIN | options)
 
 
-def test_a_cancelled_import_counts_the_writes_that_were_in_flight(cluster, source):
+@pytest.mark.parametrize("feed", ["tracking", "replication"])
+def test_a_cancelled_import_counts_the_writes_that_were_in_flight(cluster, source, feed):
     source.ask("EVAL", "for i = 1, 200000 do redis.call('set', i, string.rep('x', 500)) end", 0)
-    copy = begin(cluster, source)
+    copy = begin(cluster, source, feed=feed)
     wait_until(lambda: key_count(cluster) > 10_000, "keys arrive", 60)
     assert copy.post("cancel")["import"]["keys_copied"] == key_count(cluster)
 

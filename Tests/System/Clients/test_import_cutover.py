@@ -22,6 +22,8 @@ from Tests.System.Support.resp import Client
 from Tests.System.Support.tools import report
 
 FREEZE_SECONDS = 15
+# For the tests in which the feed breaks. The others test the pause, which is the same for both.
+FEEDS = pytest.mark.parametrize("feed", ["tracking", "replication"])
 
 
 @pytest.fixture
@@ -50,19 +52,23 @@ def expect_no_success_without(key, copy):
     assert key_count(copy.cluster) > 0
 
 
-@pytest.mark.parametrize("phase, is_alone", [
-    *((phase, True) for phase in
+@pytest.mark.parametrize("phase, is_alone, feed", [
+    *((phase, True, "tracking") for phase in
       ("queued", "closing_slots", "copying", "following", "cutting_over", "finishing")),
-    ("cutting_over", False), ("finishing", False)])
-def test_a_frozen_node_loses_no_write(source, phase, is_alone):
+    *((phase, True, "replication") for phase in ("copying", "following", "finishing")),
+    ("cutting_over", False, "tracking"), ("finishing", False, "tracking")])
+def test_a_frozen_node_loses_no_write(source, phase, is_alone, feed):
     """A node that is alone continues its import. Otherwise the leader ends the import."""
     old = Side([source.primary])
     fill(old)
     # In microseconds. The snapshot then takes some seconds.
     source.primary.ask("CONFIG", "SET", "rdb-key-save-delay", 5_000)
+    if (phase, feed) == ("copying", "tracking"):
+        # So does the scan.
+        source.primary.ask("EVAL", "for i = 1, 50000 do redis.call('set', i, i) end", 0)
     with Cluster(shards=1) if is_alone else cluster_with_runner() as cluster:
         with Application(old) as application:
-            copy = Import(cluster, source.request)
+            copy = Import(cluster, source.request | {"feed": feed})
             if phase in ("cutting_over", "finishing"):
                 copy.following().post("cutover")
             copy.await_phase(phase)
@@ -88,8 +94,9 @@ def test_a_frozen_node_loses_no_write(source, phase, is_alone):
         assert application.lost_writes(new) == []
 
 
-def test_a_cutover_fails_and_keeps_the_keys_if_the_source_restarts(cluster, source):
-    copy = Import(cluster, source.request).following()
+@FEEDS
+def test_a_cutover_fails_and_keeps_the_keys_if_the_source_restarts(cluster, source, feed):
+    copy = Import(cluster, source.request | {"feed": feed}).following()
     with copy.in_long_pause():
         (source.primary.directory / "dump.rdb").unlink(missing_ok=True)
         restart(source.primary)
@@ -99,12 +106,13 @@ def test_a_cutover_fails_and_keeps_the_keys_if_the_source_restarts(cluster, sour
     assert not is_paused(source.primary)
 
 
-def test_a_cutover_misses_no_write_if_a_source_cluster_fails_over(cluster):
+@FEEDS
+def test_a_cutover_misses_no_write_if_a_source_cluster_fails_over(cluster, feed):
     with PeerCluster(replicas=1) as peers:
         primary = peers.primary_of("key")
         replica = peers.replicas()[primary]
         primary.ask("WAIT", 1, 1_000)
-        copy = Import(cluster, {"source": primary.address}).following()
+        copy = Import(cluster, {"source": primary.address, "feed": feed}).following()
         with copy.in_short_pause(primary):
             replica.ask("CLUSTER", "FAILOVER", "TAKEOVER")
             replica.ask("CLIENT", "UNPAUSE")

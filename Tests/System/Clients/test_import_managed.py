@@ -8,30 +8,19 @@ import time
 
 import pytest
 
-from Tests.System.Clients.moves import Application, Side, expect_equal, fill
+from Tests.System.Clients.moves import Application, Side, expect_equal, fill, program
 from Tests.System.Support.cluster import Cluster, PeerCluster
 from Tests.System.Support.processes import wait_until
 from Tests.System.Support.servers import Peer
-from Tests.System.Support.tools import Unavailable, conda_tools, name_of, programs_in, report
+from Tests.System.Support.tools import report
 
 LOGIN = {"username": "importer", "password": "secret"}
 MANAGED = "~* &* +@all -psync -sync -config -client|pause"
 # The rules that the manual lists.
 ALWAYS = "~* +info +dump +pexpiretime +scan"
 FEEDS = {"replication": "+replconf +psync +client|pause",
-         "tracking": "+client|tracking +ping +function|dump"}
+         "tracking": "+client|tracking +ping +function|dump +subscribe &ember-import"}
 FOR_CLUSTER = "+cluster|nodes +cluster|getkeysinslot +asking"
-
-
-def program(name):
-    if name == "Redis 7":
-        return "redis-server"
-    if name == "Redis 6.2":
-        return str(conda_tools("redis-6.2", "redis-server=6.2") / "redis-server")
-    for path in programs_in("EMBER_TEST_SERVERS"):
-        if name_of(path).startswith(name):
-            return path
-    raise Unavailable(f"add a {name} to EMBER_TEST_SERVERS")
 
 
 def allow(servers, rules):

@@ -30,8 +30,9 @@ def write(server, databases, word):
             client("MSET", word, database, "last", word)
 
 
+@pytest.mark.parametrize("feed", ["tracking", "replication"])
 @pytest.mark.parametrize("keyspace", ["slots", "databases"])
-def test_an_import_follows_the_failovers_of_a_sentinel(keyspace):
+def test_an_import_follows_the_failovers_of_a_sentinel(keyspace, feed):
     databases = [0, 3] if keyspace == "databases" else [0]
     first = Peer(cluster_enabled="no")
     second, third = (Peer(cluster_enabled="no", replicaof=f"{HOST} {first.port}",
@@ -48,7 +49,7 @@ def test_an_import_follows_the_failovers_of_a_sentinel(keyspace):
             write(server, databases, word)
             wait_until(lambda: node.ask("GET", "last") == word.encode(), f"{word} arrives", 60)
 
-        job = cluster.post("/v1/imports", {"sentinel": {
+        job = cluster.post("/v1/imports", {"feed": feed, "sentinel": {
             "addresses": [f"{HOST}:1", sentinel.address], "name": "main", "password": PASSWORD}})
         arrives(first, "first")
 

@@ -1,5 +1,6 @@
 """Live servers with values of all types are imported while a client changes them. Then payloads and
-RDB files go to and from each server. No key may differ, and no large value be read twice.
+RDB files go to and from each server. No key may differ, and replication reads no large value
+twice.
 
 EMBER_TEST_SERVERS=/path/redis-server:/path/valkey-server names more servers than the one in PATH.
 """
@@ -39,17 +40,17 @@ def expect_same(what, expected, client):
     assert wrong == [], what
 
 
-def import_live(cluster, source):
+def import_live(cluster, source, feed):
     watch = DumpWatch(source)
     watch.start()
     with Changer(Side([source]), SIZES, pause=0.02) as changer:
-        job = cluster.begin_import(source, 60)
+        job = cluster.begin_import(source, 60, feed=feed)
         changer.await_commands(1_500)
-        source.ask("CLIENT KILL", "TYPE", "replica")
+        assert source.ask("CLIENT KILL", "TYPE", "replica" if feed == "replication" else "pubsub")
         changer.await_commands(1_500)
         assert watch.is_alive(), watch.error
         cluster.operate(f"/v1/operations/{job['id']}/cutover")
-    assert watch.keys == [], "large keys were read again"
+    assert feed == "tracking" or watch.keys == [], "large keys were read again"
 
 
 def copy_by_dump(keys, source, target):
@@ -72,7 +73,7 @@ def check_way_in(program, cluster, backup):
     with peer(program) as source:
         theirs = source.connect()
         fill(Side([source]), SIZES)
-        import_live(cluster, source)
+        import_live(cluster, source, "replication")
         expected = contents(theirs)
         expect_same("a live import", expected, ours)
         assert cluster.is_equal(node.shard_id)
@@ -111,7 +112,18 @@ def check_way_back(program, cluster, backup, expected):
         expect_same("MIGRATE", {key: (pair[0], -1) for key, pair in expected.items()}, theirs)
 
 
-@pytest.mark.parametrize("program", ["redis-server", *programs_in("EMBER_TEST_SERVERS")])
+PROGRAMS = pytest.mark.parametrize("program", ["redis-server", *programs_in("EMBER_TEST_SERVERS")])
+
+
+@PROGRAMS
+def test_all_types_come_by_tracking(program):
+    with Cluster(1, 1) as cluster, peer(program) as source:
+        fill(Side([source]), SIZES)
+        import_live(cluster, source, "tracking")
+        expect_same("a live import", contents(source.connect()), cluster.nodes[0].connect())
+
+
+@PROGRAMS
 def test_all_types_come_from_a_server_and_go_back(program, tmp_path):
     with Cluster(1, 1) as cluster:
         expected = check_way_in(program, cluster, tmp_path / "first")

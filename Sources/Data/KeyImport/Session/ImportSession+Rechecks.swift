@@ -112,7 +112,7 @@ extension ImportSession {
         return slots
     }
 
-    /// A source that refuses `PSYNC` may refuse to list slots too, but it allows `SCAN`.
+    /// Managed services may refuse to list slots, so only an import by replication relies on that.
     func listSource(_ number: Int, _ slots: SlotSet) {
         guard !slots.isEmpty else { return }
         if feedKind == .replication, topology?.isCluster == true {
