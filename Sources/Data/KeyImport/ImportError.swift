@@ -72,11 +72,7 @@ extension ImportError: CustomStringConvertible {
             the source's replication backlog no longer contains the writes made while the \
             connection was down
             """
-        case .leavesOut(let thing):
-            """
-            the source contains \(thing), which this cluster cannot store; set \"partial\": true \
-            to skip this data
-            """
+        case .leavesOut(let thing): Self.refusal(of: thing)
         case .lacksDatabase(let number):
             "the source has keys in database \(number), and this cluster has fewer databases; "
                 + "raise that setting with 'emberctl config set databases=\(number + 1)'"
@@ -104,6 +100,16 @@ extension ImportError: CustomStringConvertible {
             export would replace or delete them
             """
         }
+    }
+
+    private static func refusal(of thing: LeftOut) -> String {
+        if let incompleteness = thing.incompleteness {
+            return "the file \(incompleteness); set \"partial\": true to import it as it is"
+        }
+        return """
+            the source contains \(thing), which this cluster cannot store\(thing.advice); set \
+            "partial": true to skip this data
+            """
     }
 
     /// The same error in the words of an export, whose foreign side is the target.
@@ -183,7 +189,7 @@ extension ImportError {
         switch self {
         case .notTaken where isOfUpload: .unsupported("\(self)")
         case .notEmpty(let count) where isOfUpload: .clientKeys(count: UInt64(count))
-        case .notReached(let address, _): .unreachable(address: "\(address)")
+        case .notReached(let address, let reason): .unreachable(address: "\(address): \(reason)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
         case .rdb, .malformedValue, .protocolBroken, .refused, .wrongKeyCount, .leavesOut,
             .lacksDatabase, .noMemory, .notEmpty, .noFile, .cannotHold, .keysLost, .targetNotEmpty,

@@ -972,7 +972,8 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
     /// Allows importing into a cluster that already has keys. Unless it is an upload, such an
     /// import fails if it would have to start over. Defaults to false.
     public var merge: Bool?
-    /// Skips data that this cluster does not support, instead of failing. Defaults to false.
+    /// Skips data that this cluster does not support, and accepts a file that is only part of the
+    /// data, instead of failing. Defaults to false.
     public var partial: Bool?
     /// Whether to connect to the source with TLS. Each source node's certificate must be valid for
     /// the host in `source`, a Sentinel's host, or the node's own host.

@@ -182,6 +182,8 @@ extension ChangePlan.Warning {
 
     private var importMessage: String {
         switch self {
+        case .leavesOut(let thing, _) where thing.incompleteness != nil:
+            "the import will lack \(thing)"
         case .leavesOut(let thing, let isPartial):
             isPartial
                 ? "the source contains \(thing), which will be skipped\(thing.exampleNote)"
