@@ -18,7 +18,7 @@ from Tests.System.Support.tools import report
 
 # Of an import by replication.
 KEYS_PER_SECOND_MIN = 200_000
-# The speeds of the default feed and of an export, as shares of that of replication in the same round.
+# The speeds of the default feed and of an export, as shares of replication's in the same round.
 DEFAULT_RATIO_MIN = 0.5
 EXPORT_RATIO_MIN = 0.5
 # Keys of one pipeline.
@@ -114,8 +114,8 @@ def element():
 
 def is_same_list(name, source, router):
     with source.connect() as old:
-        length = old("LLEN", name)
-        pages = [("LRANGE", name, start, start + BATCH - 1) for start in range(0, length + 1, BATCH)]
+        starts = range(0, old("LLEN", name) + 1, BATCH)
+        pages = [("LRANGE", name, start, start + BATCH - 1) for start in starts]
         return all(router([page]) == [old(*page)] for page in pages)
 
 

@@ -12,6 +12,12 @@ package struct KeyName: Hashable, Sendable {
         self.database = database
     }
 
+    /// A copy looks each name up several times, and an array hashes its bytes one by one.
+    package func hash(into hasher: inout Hasher) {
+        bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
+        hasher.combine(database)
+    }
+
     /// Where it lives in the target.
     var slot: HashSlot { keySlot(bytes, in: database) }
     /// Where it lives in a source that is a Redis Cluster.

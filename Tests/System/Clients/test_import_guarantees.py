@@ -135,7 +135,7 @@ def test_a_source_without_a_primary_blocks_the_cutover(cluster, feed, trouble):
             pauses = primary.info("commandstats")["cmdstat_client|pause"]
             counts = dict(field.split("=") for field in pauses.split(","))
             assert counts["calls"] == counts["failed_calls"]
-            primary.ask(*("REPLICAOF NO ONE" if trouble == "REPLICAOF" else "FAILOVER ABORT").split())
+            primary.ask("REPLICAOF NO ONE" if trouble == "REPLICAOF" else "FAILOVER ABORT")
         primary.ask("SET", "last", 1)
         wait_until(lambda: cluster.nodes[0].ask("EXISTS", "last"), "the import goes on", 60)
         wait_until(replica.is_linked, "the replica follows", 30)
