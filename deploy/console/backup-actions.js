@@ -8,14 +8,14 @@ import { bytes, clock, count, plural, preciseClock, shortID, shortOperationID } 
 import { DURATION_UNITS } from "./key-operations.js";
 import { SLOT_COUNT, cluster } from "./model.js";
 import { option } from "./shell.js";
-import { facts, muted } from "./widgets.js";
+import { facts, keyName, muted } from "./widgets.js";
 
 /** In milliseconds. A client sends `FLUSHALL` to one shard after the other. */
 const FLUSH_SPREAD = 5_000;
 const CONFLICTS = {
   keep: "Keep them",
   replace: "Replace them",
-  refuse: "Refuse: the cluster must be empty",
+  refuse: "Refuse: needs an empty cluster, and keeps clients out",
 };
 const PARTS = ["users", "functions", "settings"];
 
@@ -283,7 +283,7 @@ export const restore = (contents, moment, time) => ({
     ...chosenParts(values).flatMap((part) => ["--with", part]),
     ...chosenParts(values, "skip").flatMap((part) => ["--skip", part]),
   ],
-  preview: (plan) => plan.restore && restoreCounts(plan.restore),
+  preview: (plan) => plan.restore && restoreCounts(plan.restore, plan.replaced_keys),
   isDangerous: (values) => values.on_conflict === "replace" || chosenParts(values).length > 0,
 });
 
@@ -294,7 +294,7 @@ export const restoredKeys = (counts) =>
     count(counts[`keys_${name.toLowerCase()}`]),
   ]);
 
-const restoreCounts = (counts) =>
+const restoreCounts = (counts, replaced) =>
   el(
     "div.forecast",
     el(
@@ -307,4 +307,10 @@ const restoreCounts = (counts) =>
         muted(`Timed out after ${count(counts.slots_counted)} of ${count(SLOT_COUNT)} slots.`),
     ),
     counts.is_complete && facts(...restoredKeys(counts)),
+    replaced && el("p", "It overwrites existing keys, such as:"),
+    replaced &&
+      el(
+        "ul",
+        replaced.map((name) => el("li", keyName(name))),
+      ),
   );

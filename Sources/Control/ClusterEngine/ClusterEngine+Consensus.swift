@@ -95,6 +95,7 @@ extension ClusterEngine {
         let wasRejoining = isRejoining
         let paused = state.pausedSlots
         let open = state.openSlots
+        let closed = state.closedSlots
         let impairments = state.impairments
         var former: Shard?
         if case .setInSync(let shard, _, _) = command.action { former = state.shards[shard] }
@@ -110,6 +111,7 @@ extension ClusterEngine {
         if raft.isLeader {
             informOfEnds(of: paused, at: now)
             informOfChanges(to: open, at: now)
+            informOfClosures(after: closed, at: now)
         }
         // A repeated proposal gets the outcome and index of the first entry, which made the change.
         let maker =
@@ -142,6 +144,17 @@ extension ClusterEngine {
         adoptMembership(wasMember: wasMember)
         followRemoval(wasRejoining: wasRejoining, at: now)
         if !wasMember, leaseKey != nil { participant.expectLease(at: now) }
+    }
+
+    /// Tells the primaries at once that slots were closed to clients or opened. So few writes slip
+    /// in after a restore has begun, and a client that has waited for its end is served.
+    private mutating func informOfClosures(after former: SlotSet, at now: Instant) {
+        let closed = state.closedSlots
+        guard closed != former else { return }
+        let changed = closed.subtracting(former).union(former.subtracting(closed))
+        for shard in state.shardsServing(changed) {
+            if let primary = state.shards[shard]?.primary { inform(primary, at: now) }
+        }
     }
 
     /// Propagates a change of a shard's members to the nodes involved without delay, because the

@@ -82,6 +82,8 @@ import WireCodec
         try await withEmptyCluster { api in
             let body =
                 #"{"at":"latest","on_conflict":"replace","keys":["AP8="],"keys_encoding":"base64"}"#
+            #expect(try await api.send(.post("/v1/restores", body)).text.contains("feature level"))
+            api.cluster.apply(.raiseLevel(.eighth, seen: .max))
             let plan = try await api.send(.post("/v1/restores?dry_run", body)).json()
             #expect(plan["replaced_keys"]?.array?.first?["key"]?.string == "AP8=", "\(plan)")
             let job = try await start(body, at: api)
