@@ -166,7 +166,7 @@ let control: [Target] = [
         name: "WireSpecimens",
         dependencies: [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "Keyspace", "ArchiveReplay", "ClusterService",
+            "Keyspace", "KeyImport", "ArchiveReplay", "ClusterService",
         ],
         path: "Tests/Control/WireSpecimens", swiftSettings: strict),
 ]

@@ -17,7 +17,7 @@ package struct ExportSurvey: Hashable, Sendable {
     /// Keys of the target that stay, because this cluster cannot store their type.
     package var keptKeyCount = 0
     /// Whether these three are estimates, because the target has too many keys to visit.
-    package private(set) var isEstimate = false
+    package var isEstimate = false
     /// A clause if the target's `maxmemory` is below the memory that this cluster uses.
     package var memoryWarning: String?
 

@@ -86,8 +86,8 @@ extension ImportError: CustomStringConvertible {
         case .cannotHold(let blocker): blocker.description
         case .keysLost(let reason):
             """
-            \(reason), so the export has stopped, and the target keeps the keys that it has; \
-            recover the cluster's keys before you export to it again
+            \(reason), so the export has stopped; the target keeps the keys that it has, and may \
+            have the only copy of the lost keys
             """
         case .targetPaused(let address):
             """

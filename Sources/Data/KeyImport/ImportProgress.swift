@@ -27,6 +27,10 @@ package struct ImportProgress: Hashable, Sendable {
     package var leftOut: [LeftOut] = []
     /// Why some keys are not taken at the moment.
     package var trouble: String?
+    /// The estimated age of the copy at the target of an export; nil for an import.
+    package var lag: Duration?
+    /// Why an export has not advanced for so long that an operator should know.
+    package var stall: String?
     /// What a cutover waits for before it stops the writers.
     package var cutoverWait: String?
 

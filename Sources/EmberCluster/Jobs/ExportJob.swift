@@ -37,13 +37,37 @@ extension Job {
     package var exportRequest: ExportRequest? {
         if case .keyExport(let request) = kind { request } else { nil }
     }
+
+    /// Whether the job is an export that has stopped writing, and waits for an operator.
+    package var isHalted: Bool { status == .running && phase == .halted }
 }
 
 extension ClusterState {
     /// Whether an export runs. Primaries then keep a replication backlog for it, even if they have
     /// no replicas.
-    package var isExporting: Bool {
-        jobs.contains { $0.status == .running && $0.exportRequest != nil }
+    package var isExporting: Bool { runningExport != nil }
+
+    package var runningExport: Job? {
+        jobs.first { $0.status == .running && $0.exportRequest != nil }
+    }
+
+    /// Whether another server may have keys of this cluster, because of an import or an export.
+    package var hasCopyElsewhere: Bool {
+        jobs.contains { $0.exportRequest != nil || $0.importRequest?.source.isServer == true }
+    }
+
+    /// Whether the log says that the shard takes no writes, for lack of a working primary, of
+    /// copies or of disk. A full memory does not count, because a cache recovers from it.
+    package func hasWriteOutage(_ shard: Shard) -> Bool {
+        lacksReplicas(shard) || outage(of: shard).map { $0.kind != .memoryFull } == true
+    }
+
+    /// The entry that halts or resumes an export. It is refused if the job has changed meanwhile,
+    /// so it cannot undo a cancellation, or answer a later halt.
+    package func changingPhase(of job: Job, to phase: Job.Phase) -> ClusterCommand {
+        .guarded(
+            Precondition(cluster: id, subject: .job(job.id), revisions: [job.revision]),
+            .advanceJob(job.id, phase: phase))
     }
 }
 

@@ -49,6 +49,9 @@ extension Job.Phase {
     package static let skipped = Self(rawValue: "skipped")
     package static let failingOver = Self(rawValue: "failing over")
 
+    // Exports. It is no `CopyPhase`, so no step of the export itself can leave it.
+    package static let halted = Self(rawValue: "halted")
+
     // Jobs that visit all keys.
     package static let scanning = Self(rawValue: "scanning")
 

@@ -41,6 +41,9 @@ extension ClusterService {
         try authorize(.admin)
         if receipt != nil || job.status == .succeeded { return .unchanged(job) }
         guard !job.status.isEnded else { throw .jobEnded(job.id) }
+        guard !job.isHalted else {
+            throw .unsupported("the export is halted; resume it before you cut over, or cancel it")
+        }
         return entry(.updateCopy(job.id, .cutOver(options)), about: job.id)
     }
 

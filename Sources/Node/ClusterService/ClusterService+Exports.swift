@@ -1,4 +1,4 @@
-import ClusterEngine
+package import ClusterEngine
 package import EmberCluster
 package import KeyImport
 
@@ -38,11 +38,8 @@ extension ClusterService {
                 $0.status == .running && $0.exportRequest == request
             }
             if !isRepeat {
-                let plan = try await plan(request, submission, key, countsKeys: false, in: view)
-                let refusal = plan.importBlockers.first?.reason.clusterError(isOfUpload: false)
-                if let refusal = refusal ?? plan.overriding(overrides).blockers.first {
-                    throw refusal
-                }
+                try requireUnblocked(
+                    await plan(request, submission, key, countsKeys: false, in: view))
             }
             let job = try await start(.keyExport(request), createdBy: author, idempotencyKey: key)
             begin(job, submission.credentials)
@@ -56,28 +53,142 @@ extension ClusterService {
     ) async throws(ClusterError) -> ChangePlan {
         let state = view.state
         var plan = try Self.plan(.keyExport(request), key, in: view)
-        if let slot = state.slots.unassigned.ranges.first?.start {
-            plan.blockers.append(.slotUnassigned(slot))
-        }
+        plan.blockers += Self.obstacles(toExportFrom: state)
         guard plan.blockers.isEmpty else { return plan }
         let survey = await imports.survey(
             request, submission.credentials, importRoutes(state), in: state, countsKeys: countsKeys)
-        plan.steps = survey.targets.map { .exportKeys(to: $0) }
-        plan.importBlockers = survey.blockers.map {
-            ChangePlan.ImportBlocker(
+        plan.add(survey, of: request)
+        if survey.targetKeyCount + survey.targetLibraryCount > 0 {
+            plan.blockers.append(await guardTarget(of: request, survey, in: view))
+        }
+        return plan
+    }
+
+    /// Prepares the resumption of a halted export. It copies everything again, so it is planned and
+    /// guarded like a new export.
+    package func resumeExport(_ id: JobID) async throws(ClusterError) -> PlannedChange<Job> {
+        try authorize(.admin)
+        let view = try await planningView()
+        let job = try job(id.description)
+        if receipt != nil { return .unchanged(job) }
+        guard !job.status.isEnded else { throw .jobEnded(id) }
+        guard job.isHalted, let request = job.exportRequest else { return .unchanged(job) }
+        return PlannedChange { view throws(ClusterError) in
+            try await planResumption(of: id, request, countsKeys: true, in: view)
+        } commit: { () throws(ClusterError) in
+            try requireUnblocked(await planResumption(of: id, request, countsKeys: false, in: view))
+            try await commit(
+                view.state.changingPhase(of: job, to: .queued),
+                as: ChangeSummary("resume_export", of: "operation:\(id)"))
+            return try self.job(id.description)
+        }
+    }
+
+    /// Probes the target of an export that this process runs.
+    func surveyTarget(of id: JobID, countsKeys: Bool) async throws(ClusterError) -> ExportSurvey {
+        let state = localReading.view.state
+        guard let request = state.jobs[id]?.exportRequest else { throw .unknownJob(id.description) }
+        let credentials = imports.credentials(of: id) ?? ImportCredentials(source: nil)
+        return await imports.survey(
+            request, credentials, importRoutes(state), in: state, countsKeys: countsKeys)
+    }
+
+    /// The finding that says that slots have lost all their keys; nil if there is none.
+    package func lossOfKeys(in view: ClusterView) -> Finding? {
+        FindingRules(view, ClusterSummary(view), wallTime: wallMilliseconds()).lossOfKeys
+    }
+
+    private func planResumption(
+        of id: JobID, _ request: ExportRequest, countsKeys: Bool, in view: ClusterView
+    ) async throws(ClusterError) -> ChangePlan {
+        var plan = ChangePlan(revision: view.state.revision)
+        if let refusal = request.refusal(in: view.state) { plan.blockers.append(refusal) }
+        plan.blockers += Self.obstacles(toExportFrom: view.state)
+        guard plan.blockers.isEmpty else { return plan }
+        let answer = try await ask(.exportSurvey(id, countsKeys: countsKeys), of: request.node)
+        guard case .exportSurvey(let survey)? = answer else {
+            throw .notReady("node \(request.node.short), which runs the export, does not respond")
+        }
+        plan.add(survey, of: request)
+        // Even an empty target needs the override, because clients may be about to write there.
+        if survey.blockers.isEmpty {
+            plan.blockers.append(await guardTarget(of: request, survey, in: view))
+        }
+        return plan
+    }
+
+    private func requireUnblocked(_ plan: ChangePlan) throws(ClusterError) {
+        let refusal = plan.importBlockers.first?.reason.clusterError(isOfUpload: false)
+        if let refusal = refusal ?? plan.overriding(context?.overrides ?? []).blockers.first {
+            throw refusal
+        }
+    }
+
+    private static func obstacles(toExportFrom state: ClusterState) -> [ClusterError] {
+        if let slot = state.slots.unassigned.ranges.first?.start { return [.slotUnassigned(slot)] }
+        let shard = state.shards.first {
+            state.hasWriteOutage($0) && !state.slots.slots(of: $0.id).isEmpty
+        }
+        guard let shard else { return [] }
+        return [
+            .notReady(
+                """
+                shard \(shard.id.short) takes no writes, so the export would halt after six \
+                seconds; 'emberctl findings' shows the cause
+                """)
+        ]
+    }
+
+    /// The blocker for overwriting the target. No override removes it while the target may have the
+    /// only copy of keys that this cluster has lost.
+    private func guardTarget(
+        of request: ExportRequest, _ survey: ExportSurvey, in view: ClusterView
+    ) async -> ClusterError {
+        let subject = "address:\(request.target)"
+        let danger = "so the target may have the only copy of these keys"
+        // The log is read again, because it may have learned of a restart during the survey.
+        if let loss = lossOfKeys(in: self.view) {
+            let message = """
+                \(loss.evidence), \(danger); recover them first, or accept the loss with \
+                'emberctl findings dismiss \(loss.id)'
+                """
+            return .blocked(by: .losesKeys, of: subject, message: message)
+        }
+        if let shard = await unreportedEmptyRestart(in: view.state) {
+            let message = "shard \(shard.short) has just restarted empty, \(danger)"
+            return .blocked(by: .losesKeys, of: subject, message: message)
+        }
+        let reason = ImportError.targetNotEmpty(
+            keyCount: survey.targetKeyCount, libraryCount: survey.targetLibraryCount)
+        return .blocked([
+            Blocker(code: .losesKeys, subject: subject, message: "\(reason)", isOverridable: true)
+        ])
+    }
+
+    /// A shard that has had keys, and whose primary has begun without them. The primary tells the
+    /// log up to a second after it has begun to serve. A primary of 0.8.0 does not answer.
+    private func unreportedEmptyRestart(in state: ClusterState) async -> ShardID? {
+        for known in state.automation.keyOrigins.shards {
+            guard let shard = state.shards[known.id], known.origin < shard.primarySince,
+                !state.slots.slots(of: shard.id).isEmpty,
+                case .dataOrigin(let origin)? = try? await ask(.dataOrigin, of: shard.primary)
+            else { continue }
+            if origin > known.origin { return shard.id }
+        }
+        return nil
+    }
+}
+
+extension ChangePlan {
+    fileprivate mutating func add(_ survey: ExportSurvey, of request: ExportRequest) {
+        steps = survey.targets.map { .exportKeys(to: $0) }
+        importBlockers = survey.blockers.map {
+            ImportBlocker(
                 source: .server(host: request.host, port: request.port), reason: $0.ofExport,
                 isOfExport: true)
         }
-        if !survey.targets.isEmpty { plan.export = survey }
-        if let warning = survey.memoryWarning { plan.warnings.append(.risk(warning)) }
-        guard survey.targetKeyCount + survey.targetLibraryCount > 0 else { return plan }
-        let reason = ImportError.targetNotEmpty(
-            keyCount: survey.targetKeyCount, libraryCount: survey.targetLibraryCount)
-        let blocker = Blocker(
-            code: .losesKeys, subject: "address:\(request.target)", message: "\(reason)",
-            isOverridable: true)
-        plan.blockers.append(.blocked([blocker]))
-        return plan
+        if !survey.targets.isEmpty { export = survey }
+        if let warning = survey.memoryWarning { warnings.append(.risk(warning)) }
     }
 }
 

@@ -182,6 +182,9 @@ extension ClusterService {
         case .streamEnd(let shard): return .streamEnd(try await leasedPosition(of: shard))
         case .archive(let question):
             return .archive(await ArchiveResponder(service: self).answer(question))
+        case .exportSurvey(let id, let countsKeys):
+            return .exportSurvey(try await surveyTarget(of: id, countsKeys: countsKeys))
+        case .dataOrigin: return .dataOrigin(replicas.status?.origin ?? 0)
         case .importStatus(let id):
             let state = localReading.view.state
             guard let job = state.jobs[id], job.copyRequest != nil else {

@@ -12,6 +12,9 @@ package protocol KeyImports: Sendable {
     /// this process ran.
     func progress(of job: JobID) -> ImportProgress?
 
+    /// The login of a job at the other server; nil unless this process runs the job.
+    func credentials(of job: JobID) -> ImportCredentials?
+
     /// Gives a job of this process the next piece of its upload, and waits some seconds for room.
     /// ``ImportProgress/nextOffset`` says whether the piece was taken.
     func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async
@@ -36,6 +39,10 @@ package protocol KeyImports: Sendable {
 
     /// Opens a connection to a server that is to get keys.
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget
+}
+
+extension KeyImports {
+    package func credentials(of job: JobID) -> ImportCredentials? { nil }
 }
 
 extension ClusterService {

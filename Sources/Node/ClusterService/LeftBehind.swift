@@ -55,7 +55,9 @@ extension ClusterService {
                 generations[$0] != 0 && generations.holder(of: $0) == nil
             }
             let emptied = SlotSet(left.flatMap(\.slots.ranges) + orphans.map { SlotRange($0) })
-            if !emptied.isEmpty, view.state.archive.isOn { await record(emptied: emptied) }
+            if !emptied.isEmpty, view.state.archive.isOn || view.state.hasCopyElsewhere {
+                await record(emptied: emptied)
+            }
             return SlotReport(shards: assignments.map(\.shard), leftBehind: left)
         }
     }

@@ -4,6 +4,7 @@
 package import ArchiveReplay
 package import ClusterEngine
 package import EmberCluster
+package import KeyImport
 package import Keyspace
 
 /// A question to one node. Its answer is the case of ``NodeAnswer`` with the same name.
@@ -28,6 +29,10 @@ package enum NodeQuestion: Hashable, Sendable {
     case streamEnd(ShardID)
     /// Asks the node that runs an import or an export for its progress.
     case importStatus(JobID)
+    /// Asks the node that runs an export to probe its target. Only that node has the password.
+    case exportSurvey(JobID, countsKeys: Bool)
+    /// Asks a primary for the revision at which its data set began from an empty store.
+    case dataOrigin
     case archive(ArchiveQuestion)
     /// A step in the recovery of a lost quorum.
     case recovery(RecoveryStep)
@@ -42,6 +47,8 @@ package enum NodeQuestion: Hashable, Sendable {
         case .closeClients: ClosedClients.waitLimit + .seconds(2)
         case .keys: .seconds(2)
         case .importStatus: .milliseconds(500)
+        case .exportSurvey: .seconds(40)
+        case .dataOrigin: .seconds(2)
         case .archive(let question): question.timeout
         }
     }
@@ -61,6 +68,8 @@ package enum NodeAnswer: Equatable, Sendable {
     case keys(KeyPage)
     case streamEnd(ReplicationPosition)
     case importStatus(ImportStatus)
+    case exportSurvey(ExportSurvey)
+    case dataOrigin(Revision)
     case archive(ArchiveAnswer)
     case recovery(SurvivorReport)
 }

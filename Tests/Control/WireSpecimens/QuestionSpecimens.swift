@@ -35,6 +35,7 @@ extension Draw {
             .archive(.damage),
             .usageHistory, .latency, .recovery(.survey), .recovery(.promise(timeline())),
             .recovery(.force(timeline(), .audit([]))),
+            .exportSurvey(jobID(), countsKeys: bool()), .dataOrigin,
         ]
     }
 
@@ -56,6 +57,7 @@ extension Draw {
             .archive(.counts(fewSlots(), ArchiveCounts())), .archive(.failed(error())),
             .usageHistory([UsageSample(ageMilliseconds: amount(), usage: nodeUsage())]),
             .latency(nodeLatency()), .recovery(survivorReport()),
+            .exportSurvey(exportSurvey()), .dataOrigin(counter()),
         ]
     }
 

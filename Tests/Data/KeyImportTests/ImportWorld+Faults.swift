@@ -280,6 +280,12 @@ extension ImportWorld {
                 }
             }
         }
+        // The service neither starts nor resumes an export now.
+        guard !isRefusingWrites else { return true }
+        if job.isHalted {
+            guard lostKeys == nil else { return false }
+            resumeExport()
+        }
         if job.copyPhase == .following, job.status == .running { requestCutover(options) }
         // The node of a job that the leader has ended may write for another second.
         guard job.status.isEnded, job.endedAt ?? 0 < time - 2_000 else { return true }

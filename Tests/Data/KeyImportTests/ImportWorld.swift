@@ -176,7 +176,12 @@ final class ImportWorld {
         let former = nodes.isEmpty ? nil : job
         index += 1
         let outcome = state.apply(command, at: index)
-        if case .refused(let error) = outcome { require(false, "\(command) is refused: \(error)") }
+        switch (command, outcome) {
+        // A halt has come after a cancellation, or after its own first proposal.
+        case (.guarded, _): break
+        case (_, .refused(let error)): require(false, "\(command) is refused: \(error)")
+        default: break
+        }
         if let former, former != job {
             note("the job is \(job.status), \(job.phase) \(blocker)")
             checkJob(since: former)
@@ -247,6 +252,7 @@ final class ImportWorld {
         if isWriting, keysAfterSuccess == nil, chance(writeInterval) { write() }
         model.serve(&random)
         own.serve(&random)
+        if setup.isExport { for node in nodes { trackPermission(of: node) } }
         for node in nodes where !node.hasExited { node.step() }
         if node.heardAt + Self.silenceLimit < time, hasQuorum, job.status == .running {
             let status: Job.Status =

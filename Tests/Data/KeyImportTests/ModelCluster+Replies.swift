@@ -297,7 +297,8 @@ extension ModelCluster {
             case .library: break
             }
         }
-        connection.send("*6")
+        let refusesWrites = shard.refusesWritesUntil > time
+        connection.send(refusesWrites ? "*7" : "*6")
         connection.send(bulk: shard.origin)
         connection.send(bulk: "\(shard.history):\(end)")
         connection.send(!isKnown ? ":2" : end < count ? ":0" : ":1")
@@ -308,6 +309,7 @@ extension ModelCluster {
             connection.send("*2\r\n:\(database)")
             connection.send(list: [key])
         }
+        if refusesWrites { connection.send(":1") }
     }
 
     // MARK: Reports

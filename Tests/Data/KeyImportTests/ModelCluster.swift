@@ -68,6 +68,8 @@ final class ModelShard {
     /// The history before the last promotion, and where it has ended.
     var former: (history: String, end: Contents)?
     var origin = "first"
+    /// Until that time, a shard of this cluster refuses writes for lack of copies or disk.
+    var refusesWritesUntil: Int64 = 0
     /// The replication stream, as `PSYNC` and `CHANGEDKEYS` show it.
     private(set) var commands: [UInt8] = []
     private(set) var changes: [Change] = []
@@ -190,6 +192,7 @@ final class ModelCluster {
 
     func takesWrites(_ shard: ModelShard) -> Bool {
         isUp(shard.primary) && shard.primary.pausedUntil <= time
+            && shard.refusesWritesUntil <= time
     }
 
     func makeNumber() -> Int {

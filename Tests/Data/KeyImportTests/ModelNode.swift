@@ -53,6 +53,9 @@ final class ModelNode {
     var mayHaveSucceeded = false
     private(set) var restarts: [ImportError] = []
     private(set) var abandonments: [String] = []
+    var permission = ExportPermission()
+    /// The bytes of all requests for values and scans.
+    private(set) var readByteCount = 0
 
     init(of job: Job, in world: ImportWorld) {
         self.world = world
@@ -130,6 +133,8 @@ final class ModelNode {
             switch action {
             case .link(.open(let id, let address)): links.append(Link(id, address))
             case .link(.send(let id, let bytes)):
+                if id.leadsToTarget { world.checkPermission(of: self) }
+                if case .values = id.purpose { readByteCount += bytes.count }
                 let connection = links.first { $0.id == id }?.connection
                 connection?.requests.append(bytes)
                 connection?.hasRequests = true
@@ -142,6 +147,7 @@ final class ModelNode {
                 world.note("restart: \(reason)")
                 restarts.append(reason)
             case .abandonCutover(let reason): abandonments.append(reason)
+            case .halt(let reason): world.note("halt: \(reason)")
             case .exit: hasExited = true
             }
         }

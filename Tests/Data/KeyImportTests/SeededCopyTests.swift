@@ -41,6 +41,25 @@ import Testing
         #expect(world.violations.isEmpty, "seed \(seed): \(world.summary)")
     }
 
+    /// The rule is in `ImportWorld+Permission.swift`, and holds in the other runs too.
+    @Test(arguments: seeds(24))
+    func `after six seconds without writes, an export waits for its operator`(seed: UInt64) throws {
+        var setup = ImportWorld.Setup(isExport: true, shardCount: seed % 3 == 0 ? 3 : 1)
+        setup.databaseCount = seed % 2 == 0 ? nil : 3
+        let world = try ImportWorld.following(setup, seed: seed)
+        let length: Int64 = world.number(in: 6_100...12_000)
+        if world.chance(2) {
+            world.refuseWrites(for: length)
+        } else {
+            world.noQuorumUntil = world.time + length
+        }
+        let faults = (0..<3).map { _ in world.pick(Fault.allCases) }
+        world.runToEnd(faults, count: world.number(in: 0...8), CutoverOptions())
+        #expect(world.violations.isEmpty, "seed \(seed): \(world.summary)")
+        let hasHalted = world.trace.contains { $0.contains("halt: ") }
+        #expect(hasHalted || world.nodes.count > 1 || world.job.status != .succeeded)
+    }
+
     @Test(arguments: seeds(12))
     func `without faults, the first cutover succeeds`(seed: UInt64) {
         let (world, options) = world(seed)

@@ -7,8 +7,12 @@ extension ClusterEngine {
     /// gone, the leader ends it.
     mutating func watchCopy(_ job: Job, _ request: some CopyRequest, at now: Instant) {
         guard let reason = endOfProcess(of: request) else { return }
+        // The node may have lost its keys with its process, which the log learns only later. A new
+        // export would then delete the only copy.
+        let advice =
+            job.exportRequest == nil ? "start it again" : "the target keeps the keys that it has"
         let error = ClusterError.notReady(
-            "the operation was running on node \(request.node), which \(reason); start it again")
+            "the operation was running on node \(request.node), which \(reason); \(advice)")
         let status: Job.Status = job.copyPhase == .cancelling ? .cancelled : .failed(error)
         proposeInternally(.endJob(job.id, status, at: clock.wallTime(at: now)), at: now)
     }

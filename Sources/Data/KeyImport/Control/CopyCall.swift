@@ -9,7 +9,8 @@ package enum CopyCall: Sendable {
     ///
     /// - Parameters:
     ///   - topology: The foreign side as it was last seen; nil for files.
-    ///   - isFirst: Whether that is only the address that the operator has named.
+    ///   - isFirst: Whether that is only the address that the operator has named. It is false for
+    ///     an export that was resumed, whose target need not be empty.
     case inspect(SourceTopology?, isFirst: Bool)
     /// Asks the sentinels, and then all servers that they or the topology name, for their reports.
     case poll(SourceTopology)
@@ -70,6 +71,8 @@ package enum CopyAction: Sendable {
     case restart(ImportError)
     /// For the node's log.
     case abandonCutover(reason: String)
+    /// For the node's log: an export has stopped writing, and waits for an operator.
+    case halt(reason: String)
     /// The job has ended, and the control does nothing more.
     case exit
 }

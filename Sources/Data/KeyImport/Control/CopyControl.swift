@@ -6,7 +6,8 @@
 //        │  └─▶ closingSlots ─┐                  │    the copy must restart
 //        └────────────────────┴──────────────────┘
 //
-// The cutover happens while it is copying; see `CopyControl+Cutover.swift`.
+// The cutover happens while it is copying; see `CopyControl+Cutover.swift`. An export can also be
+// halted until an operator resumes it; see `CopyControl+Halt.swift`.
 
 import DequeModule
 package import EmberCluster
@@ -22,6 +23,8 @@ package final class CopyControl {
         /// Waits until the log knows that keys may be written.
         case starting(Inspection)
         case copying
+        /// An export writes nothing, and waits for an operator.
+        case halted(Halt)
         /// The session is halted, and its last writes may be answered until that time.
         case stopping(until: Instant, Outcome)
         /// Waits for the fence, and then for the log.
@@ -43,20 +46,24 @@ package final class CopyControl {
     private(set) var state: ClusterState
     /// Of the latest input.
     private(set) var time: ImportTime
-    private var stage = Stage.inspecting(at: .zero)
+    var stage = Stage.inspecting(at: .zero)
     /// The present copy, or the last one.
     private(set) var session: ImportSession?
     private var sessionStart = Instant.zero
-    private var topology: SourceTopology?
-    private var restarts = RestartBudget()
+    var topology: SourceTopology?
+    var restarts = RestartBudget()
     /// Nil unless an operator has asked for one.
     var cutover: Cutover?
+    /// Nil for an import.
+    var export: ExportControl?
+    /// An inspection can outlast its stage, if the export halts meanwhile.
+    private var isInspecting = false
     /// What the operator must know when the copy follows the source again.
-    private var notice: String?
+    var notice: String?
     var actions: [CopyAction] = []
 
     /// The entries that the log must take, in order.
-    private(set) var entries = Deque<ClusterCommand>()
+    var entries = Deque<ClusterCommand>()
     /// When the first of them may be proposed; nil while it is.
     private var commitDueAt: Instant? = .zero
     private var logRead = RepeatedCall()
@@ -74,11 +81,9 @@ package final class CopyControl {
     /// Keys are written only for so long after the log has shown that the job runs. It may have
     /// ended since, and clients or another job may use the target.
     private static let leaseTime = Duration.seconds(6)
-    /// The targets have this long to take the last keys.
-    private static let lastKeyLimit = Duration.seconds(3)
     /// The number of keys is written to the log at this interval. Each report is an entry.
     private static let countInterval = Duration.seconds(5)
-    private static let retryInterval = Duration.seconds(1)
+    static let retryInterval = Duration.seconds(1)
 
     /// - Parameters:
     ///   - job: An import or an export that the state has.
@@ -95,10 +100,15 @@ package final class CopyControl {
         time = now
         self.routes = routes
         topology = SourceTopology(of: job.kind)
+        if job.exportRequest != nil { export = ExportControl(of: state, at: now.instant) }
     }
 
     /// Of the present copy, or of the last one.
-    package var progress: ImportProgress { session?.progress ?? ImportProgress() }
+    package var progress: ImportProgress {
+        var progress = session?.progress ?? ImportProgress()
+        addExportState(to: &progress)
+        return progress
+    }
 
     var job: Job? { state.jobs[id] }
     var record: CopyRecord { state.copyRecord(of: id) }
@@ -114,6 +124,7 @@ package final class CopyControl {
         step(at: now) {
             follow(state)
             if case .copying = stage, let session { take(session.tick(at: now)) }
+            watchCluster()
         }
     }
 
@@ -137,12 +148,13 @@ package final class CopyControl {
     private func step(at now: ImportTime, _ input: () -> Void) -> [CopyAction] {
         if case .ended = stage { return [] }
         time = now
+        haltAfterLapse()
         input()
         advance()
         return exchange(&actions, with: [])
     }
 
-    private func take(_ sessionActions: [ImportAction]) {
+    func take(_ sessionActions: [ImportAction]) {
         for action in sessionActions {
             switch action {
             case .end(.anew(let reason)): stop(.restart(.interrupted(reason)))
@@ -156,6 +168,7 @@ package final class CopyControl {
     private func take(_ answer: CopyAnswer) {
         switch answer {
         case .inspected(let result):
+            isInspecting = false
             guard case .inspecting(nil) = stage else { return }
             do throws(ImportError) { try accept(result.get()) } catch { retryInspection(error) }
         case .polled(let reports, let sentinels):
@@ -169,8 +182,7 @@ package final class CopyControl {
         case .logRead(let isConfirmed):
             if let start = logRead.end(at: time.instant), isConfirmed { confirmedAt = start }
         case .committed(let hasAnswered):
-            // A success is proposed again only if its drain still holds.
-            if hasAnswered || entries.first?.isSuccess == true { _ = entries.popFirst() }
+            if hasAnswered || entries.first?.isProposedOnce == true { _ = entries.popFirst() }
             commitDueAt = hasAnswered ? .zero : time.instant.advanced(by: Self.retryInterval)
         case .librariesWritten(let isComplete, let refused):
             isWritingLibraries = false
@@ -191,6 +203,9 @@ package final class CopyControl {
         if importRequest == nil, let loss = latest.lossOfSlots(since: former) {
             return stop(.end(failure(.keysLost(loss))))
         }
+        if export != nil, latest.slots != former.slots {
+            export?.watch.followSlots(in: latest, at: time.instant)
+        }
         guard case .copying = stage, let session else { return }
         if importRequest != nil, let loss = latest.lossOfKeys(since: former) {
             return stop(.restart(.interrupted(loss)))
@@ -210,11 +225,16 @@ package final class CopyControl {
     private func advance() {
         guard let job, job.status == .running else { return exit() }
         if job.copyPhase == .cancelling { stop(.end(.cancelled)) }
+        // An export needs to know of the quorum in every stage.
+        if export != nil { readLog() }
         switch stage {
         case .inspecting(let dueAt?) where dueAt <= time.instant && entries.isEmpty:
-            guard !state.isClosingSlots(id) else { break }
+            guard !state.isClosingSlots(id), !isInspecting else { break }
             stage = .inspecting(at: nil)
-            actions.append(.call(.inspect(topology, isFirst: session == nil)))
+            isInspecting = true
+            let isFirst = session == nil && export?.wasResumed != true
+            actions.append(.call(.inspect(topology, isFirst: isFirst)))
+        case .halted(let halt): advance(halt, of: job)
         case .closingSlots where entries.isEmpty:
             guard state.closures[id] != nil else {
                 stop(.end(failure(.interrupted("another operation has closed slots meanwhile"))))
@@ -256,7 +276,7 @@ package final class CopyControl {
         commit(.advance(to: phase, blocker: reason))
     }
 
-    private func failure(_ error: ImportError) -> Job.Status {
+    func failure(_ error: ImportError) -> Job.Status {
         let error = importRequest == nil ? error.ofExport : error
         return .failed(error.clusterError(isOfUpload: importRequest?.upload != nil))
     }
@@ -284,12 +304,14 @@ package final class CopyControl {
             if importRequest?.merges == false, hasLostKeys == true { throw .emptied }
             if abilities != record.abilities { commit(.describeSource(abilities)) }
         }
-        if session == nil || importRequest?.upload != nil { enter(.copying) }
+        if session == nil || export != nil || importRequest?.upload != nil { enter(.copying) }
         stage = .starting(inspection)
     }
 
     /// Only a copy that has worked before waits for the two sides.
     private func retryInspection(_ error: ImportError) {
+        // A retry could succeed after an outage that no feed has watched.
+        if export?.wasResumed == true { return halt("it could not resume: \(error.ofExport)") }
         var mayPass = error.mayPass
         if case .notTaken = error { mayPass = true }
         guard session != nil, mayPass, restarts.allowsWaiting(at: time.instant) else {
@@ -322,6 +344,8 @@ package final class CopyControl {
             session = ImportSession(
                 to: topology, target, credentials, keyCount: inspection.keyCount)
             session.replaceLibraries(with: state.functions.libraries.map(\.code))
+            if let former = self.session { session.expectOrigins(of: former) }
+            export?.lag.restart(at: time.instant)
         }
         session.write(until: .zero)
         session.follow(routes(state))
@@ -332,8 +356,12 @@ package final class CopyControl {
 
     // MARK: Copying
 
-    private func watch(_ session: ImportSession) {
+    private func readLog() {
         if logRead.begin(at: time.instant) { actions.append(.call(.readLog)) }
+    }
+
+    private func watch(_ session: ImportSession) {
+        readLog()
         if time.instant < writeDeadline { writeLibraries(of: session) }
         if session.isOfFiles {
             if session.isDrained, areLibrariesWritten, entries.isEmpty {
@@ -386,7 +414,7 @@ package final class CopyControl {
     }
 
     /// An upload that restarts counts from zero, but the keys that it has written remain.
-    private func commitCount(_ count: Int) {
+    func commitCount(_ count: Int) {
         let count = importRequest?.upload == nil ? count : max(count, record.keyCount)
         if count != record.keyCount { commit(.count(count)) }
     }
@@ -410,72 +438,15 @@ package final class CopyControl {
         entries.removeAll(where: \.isSuccess)
         if let proposed { entries.prepend(proposed) }
     }
-
-    // MARK: Stopping
-
-    /// The first end counts, but a cancellation replaces any other outcome.
-    private func stop(_ outcome: Outcome) {
-        switch (stage, outcome) {
-        case (.ended, _), (.ending(.cancelled, _), _), (.stopping(_, .end(.cancelled)), _): return
-        case (.ending(_, let isFenced), .end(.cancelled)):
-            stage = .ending(.cancelled, isFenced: isFenced)
-        case (.stopping(let deadline, _), .end(.cancelled)):
-            stage = .stopping(until: deadline, outcome)
-        case (.ending, _), (.stopping, _): return
-        default:
-            noteInterruptedCutover()
-            withdrawSuccess()
-            stage = .stopping(until: time.instant.advanced(by: Self.lastKeyLimit), outcome)
-            take(session?.halt() ?? [])
-        }
-    }
-
-    private func noteInterruptedCutover() {
-        let cutover = cutover.take()
-        guard cutover != nil || job?.copyPhase == .cuttingOver else { return }
-        notice = "the copy had to restart, which cancelled the requested cutover; request it again"
-    }
-
-    private func finishStop(_ outcome: Outcome) {
-        if let session { commitCount(session.progress.keyCount) }
-        topology = session?.topology ?? topology
-        switch outcome {
-        case .end(let status): end(status)
-        case .restart(let reason):
-            // Keys that the source has removed meanwhile would stay in a cluster with other keys.
-            let mayRestart = importRequest.map { !$0.merges || $0.upload != nil } ?? false
-            let hasCopied = progress.copiedKeyCount > 0
-            guard mayRestart, restarts.allowsRestart(hasCopied: hasCopied, at: time.instant) else {
-                var advice = "start it again"
-                if mayRestart, record.abilities?.feed == .replication {
-                    advice =
-                        "if this keeps happening, raise the source's client-output-buffer-limit "
-                        + "for replicas"
-                }
-                return end(failure(.interrupted("\(reason); \(advice)")))
-            }
-            restarts.lastReason = nil
-            report(restart: reason)
-        }
-    }
-
-    /// A source that stays as it is fails again each second, and is reported once.
-    private func report(restart reason: ImportError) {
-        stage = .inspecting(at: time.instant.advanced(by: Self.retryInterval))
-        guard exchange(&restarts.lastReason, with: reason) != reason else { return }
-        actions.append(.restart(reason))
-        enter(.copying, blocker: "\(reason)" + (notice.map { "; \($0)" } ?? ""))
-    }
-
-    /// No key arrives after the end of an import.
-    private func end(_ status: Job.Status) {
-        let needsFence = importRequest != nil && session != nil
-        stage = .ending(status, isFenced: !needsFence)
-        if needsFence { actions.append(.call(.fence)) }
-    }
 }
 
 extension ClusterCommand {
+    /// Whether a second proposal needs a new decision. The drain of a success must still hold, and
+    /// a halt names the present revision of its job.
+    fileprivate var isProposedOnce: Bool {
+        if case .guarded = self { true } else { isSuccess }
+    }
+
     fileprivate var isSuccess: Bool {
         if case .updateJob(_, .copy(.succeed)) = self { true } else { false }
     }

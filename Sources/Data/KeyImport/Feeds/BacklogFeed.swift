@@ -12,6 +12,8 @@
 //     slots        ranges such as `0-5,9`, whose keys were all removed
 //     databases    the numbers of those that were flushed
 //     keys         for each database with changes: its number, and a list of names
+//     refusal      1, and present only if the primary refuses writes for lack of copies or disk;
+//                  never below feature level 8
 
 import DequeModule
 import EmberCluster
@@ -27,12 +29,19 @@ final class BacklogFeed: ChangeFeed {
     private var awaitsLogin = false
     /// When the request was sent that has no reply yet.
     private var askedAt: Instant?
-    private var origin: String?
+    /// Whether that request only asks if the primary serves.
+    private var isProbing = false
+    /// The origin that each reply must have; nil for any.
+    var origin: String?
     private var position = "-"
     /// Whether a drain waits for a request that has not been sent yet.
     private var needsRequest = false
     private var isAtEnd = false
 
+    /// When the latest request was sent that a primary has answered while it took writes.
+    private(set) var writableAt = Instant.zero
+    /// The feed has named all changes up to this time; nil before its first reply.
+    private(set) var namedAt: Instant?
     private(set) var isLive = false
     private(set) var byteCount = 0
     var databaseCount: Int?
@@ -50,6 +59,14 @@ final class BacklogFeed: ChangeFeed {
 
     func heartbeat(at now: Instant) -> [UInt8] { isLive && askedAt == nil ? ask(at: now) : [] }
 
+    /// Finds out whether the primary serves, and asks for no names.
+    func probe(at now: Instant) -> [UInt8] {
+        guard isLive, askedAt == nil else { return [] }
+        askedAt = now
+        isProbing = true
+        return request("CHANGEDKEYS", "-")
+    }
+
     func drain(to report: SourceReport?, at now: Instant) -> [UInt8] {
         isAtEnd = false
         needsRequest = true
@@ -58,6 +75,7 @@ final class BacklogFeed: ChangeFeed {
 
     private func ask(at now: Instant) -> [UInt8] {
         askedAt = now
+        isProbing = false
         needsRequest = false
         return request("CHANGEDKEYS", position)
     }
@@ -86,8 +104,17 @@ final class BacklogFeed: ChangeFeed {
             if let text = reply.errorText { throw .busy(String(text.prefix { $0 != " " })) }
             if exchange(&awaitsLogin, with: false) { continue }
             guard let sentAt = askedAt.take() else { throw .protocolBroken }
-            let state = try take(reply)
-            if state != .hasMore { events.append(.caughtUp(sentAt)) }
+            guard case .list(let parts) = reply, (6...7).contains(parts.count) else {
+                throw .protocolBroken
+            }
+            if parts.count == 6 { writableAt = sentAt }
+            try requireOrigin(parts[0])
+            if isProbing { continue }
+            let state = try take(parts)
+            if state != .hasMore {
+                namedAt = sentAt
+                events.append(.caughtUp(sentAt))
+            }
             if state == .hasMore || needsRequest {
                 events.append(.hasMore)
             } else {
@@ -97,19 +124,22 @@ final class BacklogFeed: ChangeFeed {
         return events.popFirst()
     }
 
-    private func take(_ reply: Reply) throws(ImportError) -> State {
-        guard case .list(let parts) = reply, parts.count == 6, let origin = parts[0].text,
-            let position = parts[1].text, case .integer(let code) = parts[2],
-            let state = State(rawValue: code), let ranges = parts[3].text,
-            case .list(let replaced) = parts[4], case .list(let groups) = parts[5]
-        else { throw .protocolBroken }
+    private func requireOrigin(_ reply: Reply) throws(ImportError) {
+        guard let origin = reply.text else { throw .protocolBroken }
         guard origin == self.origin ?? origin else {
             throw .keysLost("shard \(shard.short) has restarted empty")
         }
+        self.origin = origin
+    }
+
+    private func take(_ parts: [Reply]) throws(ImportError) -> State {
+        guard let position = parts[1].text, case .integer(let code) = parts[2],
+            let state = State(rawValue: code), let ranges = parts[3].text,
+            case .list(let replaced) = parts[4], case .list(let groups) = parts[5]
+        else { throw .protocolBroken }
         guard state != .isCut else {
             throw .keysLost("shard \(shard.short) has lost writes because its files were damaged")
         }
-        self.origin = origin
         self.position = position
         isLive = true
         if state == .isLost { events.append(.began) }

@@ -26,6 +26,8 @@ struct ExportState {
     var targetsWithoutLibraries: Set<Int> = []
     /// When the target last failed to take a key.
     var refusedAt: Instant?
+    /// The origins that the feeds had before the export was halted.
+    var origins: [ShardID: String] = [:]
 }
 
 extension ImportSession {
@@ -38,6 +40,7 @@ extension ImportSession {
             guard let number = sources.firstIndex(where: { !$0.isRetired && $0.shard == shard })
             else {
                 addSource(primary.address, of: shard)
+                (sources.last?.feed as? BacklogFeed)?.origin = export?.origins[shard]
                 continue
             }
             guard sources[number].address != primary.address else { continue }
@@ -50,6 +53,28 @@ extension ImportSession {
             let isListed = routes.shards.contains { $0.id == sources[number].shard }
             if !isListed, slots(of: number).isEmpty { retire(number) }
         }
+    }
+
+    /// The feeds of the shards that are exported.
+    var backlogFeeds: [(shard: ShardID, feed: BacklogFeed)] {
+        sources.compactMap { source in
+            guard !source.isRetired, let shard = source.shard,
+                let feed = source.feed as? BacklogFeed
+            else { return nil }
+            return (shard, feed)
+        }
+    }
+
+    /// The feeds have named all changes up to this time; nil until each has answered.
+    var changesNamedAt: Instant? {
+        let times = backlogFeeds.map(\.feed.namedAt)
+        return times.contains(nil) ? nil : times.compactMap(\.self).min()
+    }
+
+    /// Makes this session fail if a shard has restarted empty since the former one. The log may not
+    /// know of that yet.
+    func expectOrigins(of former: ImportSession) {
+        for (shard, feed) in former.backlogFeeds { export?.origins[shard] = feed.origin }
     }
 
     /// The databases of this cluster that the target lacks. They must stay empty, so they are
@@ -129,6 +154,32 @@ extension ImportSession {
         return "the target \(topology.missingAddress) is not responding as a primary"
     }
 
+    /// Whether a primary of an export's target has no connection, or has missed the last poll.
+    var isTargetDown: Bool {
+        guard let export else { return false }
+        return targetSilence != nil
+            || targets.contains { target in
+                !target.link.isOpen
+                    && export.holders.contains {
+                        $0.address == target.node.address && !$0.slots.isEmpty
+                    }
+            }
+    }
+
+    /// Whether the target of an export has just refused a key, for example because it is full.
+    var isTargetRefusing: Bool {
+        export?.refusedAt.map { $0.duration(to: time.instant) < .seconds(3) } ?? false
+    }
+
+    /// Whether an export would read values in vain. A target that refuses all keys is tried again
+    /// once a second.
+    var awaitsTarget: Bool {
+        guard !isTargetDown else { return true }
+        guard let refusedAt = export?.refusedAt else { return false }
+        return refusedAt.duration(to: time.instant) < .seconds(1)
+            && writes.lastTaken.duration(to: time.instant) > .seconds(1)
+    }
+
     /// Why the target is in no state for a cutover; nil if it is.
     var targetBlocker: String? {
         guard let topology else { return nil }
@@ -137,9 +188,7 @@ extension ImportSession {
         }
         if let targetSilence { return targetSilence }
         // The target is full, for example. Closed slots would only keep the writers waiting.
-        if let refusedAt = export?.refusedAt, refusedAt.duration(to: time.instant) < .seconds(3),
-            progress.waitingKeyCount > 0, let trouble = progress.trouble
-        {
+        if isTargetRefusing, progress.waitingKeyCount > 0, let trouble = progress.trouble {
             return trouble
         }
         let isResharding = topology.primaries.contains { !$0.importing.isEmpty }

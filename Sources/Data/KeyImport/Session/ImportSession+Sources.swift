@@ -58,7 +58,9 @@ extension ImportSession {
 
     func sendHeartbeat(to number: Int) {
         let source = sources[number]
-        guard export == nil || source.values.backlog < Self.namedKeyLimit else { return }
+        if let feed = source.feed as? BacklogFeed, source.values.backlog >= Self.namedKeyLimit {
+            return send(source.streamLink.link, feed.probe(at: time.instant))
+        }
         send(source.streamLink.link, source.feed.heartbeat(at: time.instant))
     }
 

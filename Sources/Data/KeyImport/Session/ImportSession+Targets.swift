@@ -63,7 +63,7 @@ extension ImportSession {
 
     /// Whether to read no more values for now.
     var isFull: Bool {
-        newRoutes != nil || writes.returned.count > Self.returnedKeyLimit
+        newRoutes != nil || awaitsTarget || writes.returned.count > Self.returnedKeyLimit
             || queuedByteCount > Self.pendingByteLimit
     }
 

@@ -107,6 +107,17 @@ package struct Finding: Hashable, Sendable {
         /// A restore has failed or was cancelled within the last day, and has not been repeated.
         /// Keys may be missing.
         case restoreUnfinished = "restore_unfinished"
+        /// An export has stopped writing, because the cluster took no writes for six seconds, or
+        /// because the export could not tell. Clients may have gone back to its target. The finding
+        /// ends when an admin resumes or cancels the export.
+        case exportHalted = "export_halted"
+        /// For 15 seconds, the target of an export has been down, or has taken none of the waiting
+        /// keys. The finding also appears if the target refuses some keys and the lag is over a
+        /// minute, and for a halt that the cluster cannot record. It ends when the export advances.
+        case exportStalled = "export_stalled"
+        /// The latest export has failed, so its target is no longer kept current. The finding ends
+        /// when another export starts, when an admin dismisses the finding, or after a day.
+        case exportFailed = "export_failed"
         /// Archiving has stopped, because the manifests in the archive are not those that the
         /// cluster expects. Either a copy of the cluster writes to the same location, or the
         /// location was changed.
@@ -134,8 +145,10 @@ package struct Finding: Hashable, Sendable {
         /// a day.
         case keysFlushed = "keys_flushed"
         /// Slots were assigned to another shard without their keys, in a cluster that has an
-        /// archive. The finding ends when all these slots have been restored to an earlier time,
-        /// when an admin dismisses the finding, or after a day.
+        /// archive, or has had an import from a server or an export. After such a copy, slots that
+        /// were recovered empty count too. The finding ends when all these slots have been restored
+        /// to an earlier time, or when an admin dismisses the finding. At feature level 7, and for
+        /// slots that were recovered empty, it also ends after a day.
         case slotsEmptied = "slots_emptied"
         /// A shard has lost its keys because its new primary started empty, for example after a
         /// restart with `--persistence none` when no replica could take over. The finding ends when
@@ -212,14 +225,17 @@ package struct Finding: Hashable, Sendable {
                 .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
                 .nodeCheckFailed, .mixedVersions, .reportsMissing, .leaseTooShort, .leaseAtRisk,
                 .dataSetAside, .certificateRejected, .clientsRejected, .fsyncDisabled,
+                .exportStalled,
             ].contains(self)
         }
 
-        /// Whether the finding is about a past loss of keys, which an admin may accept. Each such
-        /// loss needs a subject of its own, because the log remembers the dismissed subjects.
+        /// Whether the finding is about a past loss or failure, which an admin may accept. Each
+        /// needs a subject of its own, because the log remembers the dismissed subjects.
         var isDismissible: Bool {
-            [.keysFlushed, .slotsEmptied, .shardRestartedEmpty, .writeLoss, .restoreUnfinished]
-                .contains(self)
+            [
+                .keysFlushed, .slotsEmptied, .shardRestartedEmpty, .writeLoss, .restoreUnfinished,
+                .exportFailed,
+            ].contains(self)
         }
 
         /// The severity of most findings with this code.
@@ -238,7 +254,7 @@ package struct Finding: Hashable, Sendable {
                 .maintenanceExpired, .fsyncDisabled,
                 .archiveUnavailable, .archiveBehind, .archiveDamaged, .archiveMaintenanceFailed,
                 .backupFailed, .backupOverdue, .keysFlushed, .slotsEmptied, .shardRestartedEmpty,
-                .writeLoss, .dataSetAside:
+                .exportHalted, .exportStalled, .exportFailed, .writeLoss, .dataSetAside:
                 .warning
             case .failoverPaused, .joining, .mixedVersions, .reportsMissing, .underMaintenance:
                 .info

@@ -6,7 +6,7 @@ import EmberCluster
 
 extension FindingRules {
     var slotsEmptied: [Finding] {
-        guard state.archive.isOn else { return [] }
+        guard state.archive.isOn || state.hasCopyElsewhere else { return [] }
         return state.unrestoredLosses(at: wallTime).filter { !$0.slots.isEmpty }.map { loss in
             Finding(
                 .slotsEmptied, of: loss.subject, since: loss.time,

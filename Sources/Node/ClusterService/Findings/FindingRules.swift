@@ -98,16 +98,19 @@ package struct FindingRules: Sendable {
         case .stepsAdvised: stepsAdvised
         case .openSlot: state.openSlots.map(openSlot)
         case .restoreUnfinished: restoreUnfinished
+        case .exportHalted: exportHalted
+        case .exportFailed: exportFailed
         case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
             archiveFindings(code)
         case .fsyncDisabled: fsyncDisabled
         case .failoverDisabled: failoverDisabled
         case .keysFlushed: keysFlushed
-        case .slotsEmptied: slotsEmptied
+        case .slotsEmptied: slotsEmptied + shardsRecoveredEmpty
         case .shardRestartedEmpty: shardsRestartedEmpty
         case .writeLoss: writeLosses
-        case .dataSetAside, .certificateRejected, .clientsRejected: failedChecks(code)
+        case .dataSetAside, .certificateRejected, .clientsRejected, .exportStalled:
+            failedChecks(code)
         case .failoverPaused: failoverPaused
         case .joining: joining
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:

@@ -1,6 +1,7 @@
 import ClusterEngine
 package import EmberCluster
 import GossipProtocol
+import KeyImport
 import RaftConsensus
 
 /// Tracks the problems that this node can detect without querying other nodes: findings from its
@@ -66,6 +67,11 @@ package struct FindingTracker: Sendable {
         failing += FindingRules.failures(of: service.persistence?.knownSetAside ?? [])
         if service.persistence?.hasUnsavedOrphans == true {
             failing.append(FindingRules.unsavedOrphans)
+        }
+        if let export = service.view.lastKnown.state.runningExport,
+            let stall = service.imports.progress(of: export.id)?.stall
+        {
+            failing.append((FindingRules.exportCheck, stall))
         }
         var report = service.published.findings.report(
             failing, release: release, at: service.wallMilliseconds())

@@ -4,6 +4,7 @@
 import ArchiveReplay
 import ClusterEngine
 import EmberCluster
+import KeyImport
 import Keyspace
 package import WireCodec
 
@@ -27,6 +28,10 @@ extension NodeAnswer: WireCodable {
         case .importStatus(let status): writer.kind(6, status)
         case .archive(let answer): writer.kind(7, answer)
         case .recovery(let report): writer.kind(30, report)
+        case .exportSurvey(let survey): writer.kind(31, survey)
+        case .dataOrigin(let origin):
+            writer.uint8(32)
+            writer.varint(origin)
         case .usageHistory(let samples):
             writer.uint8(8)
             writer.list(samples)
@@ -51,6 +56,8 @@ extension NodeAnswer: WireCodable {
         case 7: self = .archive(try reader.value())
         case 8: self = .usageHistory(try reader.list("samples", limit: UsageSample.countLimit))
         case 30: self = .recovery(try reader.value())
+        case 31: self = .exportSurvey(try reader.value())
+        case 32: self = .dataOrigin(try reader.counter("origin"))
         case 21: self = .clients(try reader.value())
         case 22: self = .closeClients(try reader.value())
         case let kind: throw reader.error("answer", .unknownKind(UInt64(kind)))

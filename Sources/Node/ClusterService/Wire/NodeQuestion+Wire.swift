@@ -42,6 +42,10 @@ extension NodeQuestion: WireCodable {
         case .importStatus(let job): writer.kind(6, job)
         case .archive(let question): writer.kind(7, question)
         case .usageHistory: writer.uint8(8)
+        case .exportSurvey(let job, let countsKeys):
+            writer.kind(31, job)
+            writer.bool(countsKeys)
+        case .dataOrigin: writer.uint8(32)
         case .recovery(let step): writer.kind(30, step)
         }
     }
@@ -68,6 +72,9 @@ extension NodeQuestion: WireCodable {
         case 6: self = .importStatus(try reader.value())
         case 7: self = .archive(try reader.value())
         case 8: self = .usageHistory
+        case 31:
+            self = .exportSurvey(try reader.value(), countsKeys: try reader.bool("counts keys"))
+        case 32: self = .dataOrigin
         case 21: self = .clients(try reader.value())
         case 22: self = .closeClients(try reader.value())
         case let kind: throw reader.error("question", .unknownKind(UInt64(kind)))

@@ -28,6 +28,7 @@ extension DocumentedCopy {
         let progress = reader.isListed ? nil : reader.service.imports.progress(of: job.id)
         let state = reader.view.state
         add(ImportStatus(of: job, progress, in: state), of: job, to: &document, in: state)
+        addLossOfKeys(of: job, to: &document, for: reader)
     }
 
     func hasRemoteProgress(_ job: Job, in view: ClusterView) -> Bool { node != view.selfID }
@@ -38,6 +39,19 @@ extension DocumentedCopy {
         let state = reader.view.state
         guard let status = await reader.service.status(ofCopy: job, in: state) else { return }
         add(status, of: job, to: &document, in: state)
+    }
+
+    /// An export that has ended with its node cannot know that the node has lost its keys too.
+    private func addLossOfKeys(
+        of job: Job, to document: inout OperationDocument, for reader: OperationReader
+    ) {
+        guard case .failed(.notReady) = job.status, job.exportRequest != nil,
+            reader.view.state.latestExport?.id == job.id,
+            let loss = reader.service.lossOfKeys(in: reader.view), var error = document.error
+        else { return }
+        error.detail += " The target may have the only copy of some keys: \(loss.evidence)."
+        error.retryable = false
+        document.error = error
     }
 
     private func add(

@@ -91,7 +91,12 @@ extension ControlHandlers {
     }
 
     func resumeOperation(_ request: HTTPRequest) async throws -> Change {
-        try await steer(MigrationOptionsChange(isPaused: false), by: request)
+        _ = try request.query()
+        let id = try jobID(in: request)
+        guard service.view.state.jobs[id]?.exportRequest != nil else {
+            return try await steer(MigrationOptionsChange(isPaused: false), by: request)
+        }
+        return try await service.resumeExport(id).replying { try operation($0) }
     }
 
     private func steer(

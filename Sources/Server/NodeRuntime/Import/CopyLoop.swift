@@ -78,7 +78,10 @@ final class CopyLoop {
         case .link(.openFile(let link)): read(link)
         case .link(.send(let link, let bytes)): connections[link]?.send(bytes)
         case .link(.close(let link)):
-            connections.removeValue(forKey: link)?.close()
+            let connection = connections.removeValue(forKey: link)
+            // The target of an export may have other clients by the time that late keys arrive.
+            if link.leadsToTarget, run.job.exportRequest != nil { connection?.discardOnClose() }
+            connection?.close()
             if file?.link == link { file.take()?.reader.close() }
         case .link(.read(let link, let isReading)):
             connections[link]?.read(isReading)
@@ -90,6 +93,8 @@ final class CopyLoop {
             run.upload?.rewind()
         case .abandonCutover(let reason):
             run.log.warning("cutover failed", metadata: ["reason": "\(reason)"])
+        case .halt(let reason):
+            run.log.warning("export halted", metadata: ["reason": "\(reason)"])
         case .exit:
             hasExited = true
             timer.take()?.cancel()

@@ -117,8 +117,8 @@ final class CopyRun: Sendable {
             let (target, survey) = try await foreign.inspectTarget(
                 &topology, beside: primaries, state)
             if let blocker = survey.blockers.first { throw blocker }
-            guard request.overwrites || survey.targetKeyCount + survey.targetLibraryCount == 0
-            else {
+            let isEmpty = survey.targetKeyCount + survey.targetLibraryCount == 0
+            guard request.overwrites || !isFirst || isEmpty else {
                 throw .targetNotEmpty(
                     keyCount: survey.targetKeyCount, libraryCount: survey.targetLibraryCount)
             }

@@ -1,3 +1,4 @@
+import Glibc
 import KeyImport
 import NIOCore
 import NIOPosix
@@ -71,6 +72,14 @@ final class ImportConnection: ChannelInboundHandler {
     func read(_ isReading: Bool) {
         guard let context else { return }
         context.channel.setOption(.autoRead, value: isReading).whenFailure { _ in }
+    }
+
+    /// Makes ``close()`` reset the connection. Otherwise the kernel would go on sending the bytes
+    /// that the other side has not taken yet.
+    func discardOnClose() {
+        let socket = context?.channel as? any SocketOptionProvider
+        // This fails only for a socket that is closed already.
+        socket?.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenFailure { _ in }
     }
 
     /// Nothing is reported any more.

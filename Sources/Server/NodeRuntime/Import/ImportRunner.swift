@@ -19,6 +19,8 @@ final class ImportRunner: KeyImports {
         let job: JobID
         let window: CopyRun.Window
         let upload: UploadBuffer?
+        /// Nil once the job has ended.
+        var credentials: ImportCredentials?
     }
 
     let tls: TLSContext
@@ -37,7 +39,7 @@ final class ImportRunner: KeyImports {
         let upload = job.importRequest?.upload.map { _ in UploadBuffer() }
         let isNew = current.withLock { latest in
             guard latest?.job != job.id else { return false }
-            latest = Latest(job: job.id, window: window, upload: upload)
+            latest = Latest(job: job.id, window: window, upload: upload, credentials: credentials)
             return true
         }
         guard isNew else { return }
@@ -45,7 +47,7 @@ final class ImportRunner: KeyImports {
         log[metadataKey: "job"] = "\(job.id)"
         let noun = job.exportRequest == nil ? "import" : "export"
         let security = ImportSecurity(context: tls, for: job.kind)
-        Task { [disk, log] in
+        Task { [self, log] in
             log.info("\(noun) started")
             await withImportThread { loop in
                 await CopyLoop.run(
@@ -54,6 +56,7 @@ final class ImportRunner: KeyImports {
                         window: window, upload: upload, log: log, on: loop))
             }
             upload?.finish()
+            current.withLock { if $0?.job == job.id { $0?.credentials = nil } }
             switch service.view.state.jobs[job.id]?.status {
             case .succeeded: log.info("\(noun) succeeded")
             case .failed(let error): log.warning("\(noun) failed", metadata: ["reason": "\(error)"])
@@ -68,6 +71,8 @@ final class ImportRunner: KeyImports {
         progress.nextOffset = latest.upload?.nextOffset
         return progress
     }
+
+    func credentials(of job: JobID) -> ImportCredentials? { latest(of: job)?.credentials }
 
     func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {
         await latest(of: job)?.upload?.write(bytes, at: offset)

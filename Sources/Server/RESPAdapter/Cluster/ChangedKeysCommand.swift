@@ -33,7 +33,17 @@ enum ChangedKeysCommand {
         }
         client.dependOnKeys()
         reply.dependOnAllWrites()
+        let refusesWrites = reportsRefusal(request.server.service)
+        reply.array(refusesWrites ? 7 : 6)
         write(changes, of: client.gate.routing, into: &reply)
+        if refusesWrites { reply.integer(1) }
+    }
+
+    /// Whether to tell the export that this primary refuses writes for lack of copies or disk. An
+    /// export of 0.8.0 would take the longer reply for an error.
+    private static func reportsRefusal(_ service: ClusterService) -> Bool {
+        guard let refusal = service.writeRefusal, refusal != .memoryFull else { return false }
+        return service.view.state.featureLevel >= .eighth
     }
 
     private static func write(
@@ -43,7 +53,6 @@ enum ChangedKeysCommand {
         let databases =
             routing.keyspace == .slots
             ? [] : changes.emptied.slots.map(\.index).filter { $0 < routing.databaseCount }
-        reply.array(6)
         reply.bulk(text: changes.origin)
         reply.bulk(text: changes.position)
         reply.integer(changes.state.rawValue)

@@ -58,10 +58,15 @@ struct OperationFollower {
     func report(_ operation: OperationDocument) throws {
         let hasFailed = !operation.isRunning && operation.state != "succeeded"
         try output.print(operation) {
-            guard !hasFailed else { return [] }
+            guard !hasFailed, !operation.isHalted else { return [] }
             return operation.outcome(
                 in: operation.failover == nil ? nil : try? client.topology(),
                 role: operation.kind == OperationKind.join.rawValue ? roleOfNewNode : nil)
+        }
+        guard !operation.isHalted else {
+            throw CommandError(
+                "the export is halted", details: operation.blockers.map(\.message),
+                hint: operation.adviceWhileHalted)
         }
         guard hasFailed else { return }
         let detail = operation.error?.detail ?? ""
@@ -82,7 +87,7 @@ struct OperationFollower {
         var follower = self
         if operation.details is any CopyDetails { follower.finalPhase = "copying" }
         let last = try follower.follow(operation)
-        guard last.isRunning else { return try report(last) }
+        guard last.isRunning, !last.isHalted else { return try report(last) }
         let option = last.needsStoppedWriters ? " --writers-stopped" : ""
         throw CommandError(
             "the cut-over was aborted",
@@ -99,7 +104,7 @@ struct OperationFollower {
         var lastNote = ""
         var lastNoteTime = start
         while operation.isRunning, !(stopsAtCutOver && operation.awaitsCutOver),
-            operation.phase != finalPhase
+            operation.phase != finalPhase, !operation.isHalted
         {
             if let timeout, ContinuousClock.now - start >= timeout {
                 throw CommandError(

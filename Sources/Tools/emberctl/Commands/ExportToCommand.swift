@@ -10,7 +10,8 @@ struct ExportToCommand: ParsableCommand {
             The export makes the target equal to this cluster, so a target that has keys requires \
             --override loses_keys. Nobody else may write to the target until the cut-over. The \
             cut-over closes this cluster to writes, and it stays closed until you run 'emberctl \
-            slots open'.
+            slots open'. If the cluster takes no writes for six seconds, the export halts until \
+            you resume or cancel it.
             """)
 
     @Argument(
@@ -53,6 +54,33 @@ struct ExportToCommand: ParsableCommand {
             return
         }
         try copy.guide(reply.decode(), with: client, change, follow, output: options.output)
+    }
+}
+
+extension OperationDocument {
+    /// Whether it is an export that has stopped writing, and waits for an operator.
+    var isHalted: Bool { isRunning && export != nil && phase == "halted" }
+
+    /// The choice that a halted export leaves to the operator.
+    var adviceWhileHalted: String {
+        """
+        if clients have written to the target, run 'emberctl operation cancel \(id)'; otherwise \
+        'emberctl operation resume \(id)' shows what resuming would overwrite
+        """
+    }
+
+    /// The change that resumes a halted export. Its plan is that of a new export.
+    var resumptionOfExport: Change {
+        var change = Change(action("resume"))
+        // The dry run visits the target's keys for up to 20 seconds.
+        change.request.timeout = .seconds(60)
+        change.describe = { plan, topology in
+            plan.steps.map { $0.line(in: topology) } + (plan.export?.lines ?? [])
+        }
+        // The plan is about the target, so no revision of the cluster describes it.
+        change.bind = { _, _ in }
+        change.whenEmpty = "The export is not halted."
+        return change
     }
 }
 

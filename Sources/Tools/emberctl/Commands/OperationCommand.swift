@@ -132,14 +132,26 @@ struct OperationCommand: ParsableCommand {
 
     struct Resume: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "(beta) Resumes a paused operation.")
+            abstract: "(beta) Resumes a paused operation, or a halted export.",
+            discussion: """
+                A halted export makes its target equal to this cluster again, so it requires \
+                --override loses_keys. The plan shows what it would delete and replace.
+                """)
 
         @OptionGroup var steering: Steering
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
-            let resumed = try steering.apply(options.client(), options.output) {
-                ($0.action("resume"), "resume \($0.noun) \($0.id)")
+            let client = try options.client()
+            let operation = try client.operation(named: steering.id)
+            let resumed: OperationDocument?
+            if operation.export != nil {
+                resumed = try operation.resumptionOfExport
+                    .apply(with: client, steering.change, output: options.output)?.decode()
+            } else {
+                resumed = try steering.apply(client, options.output) {
+                    ($0.action("resume"), "resume \($0.noun) \($0.id)")
+                }
             }
             if let resumed { try options.output.print(resumed) { resumed.outcome() } }
         }

@@ -75,6 +75,8 @@ struct Provocation {
         case .specBlocked: cluster.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
         case .stepsAdvised: adviseRelease()
         case .slotsClosed: return (Exchanges.closeSlots(cluster), false)
+        case .exportHalted, .exportStalled, .exportFailed:
+            return (troubleExport(code), code == .exportFailed)
         case .restoreUnfinished: return (cancelUpload(), false)
         case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
@@ -325,6 +327,22 @@ struct Provocation {
         Exchanges.startUpload(in: cluster)
         cluster.apply(.endJob(Exchanges.job, .cancelled, at: StubCluster.created))
         return "operation:\(Exchanges.job)"
+    }
+
+    /// - Returns: The subject of an export that the second node runs.
+    private func troubleExport(_ code: Finding.Code) -> String {
+        let id = Exchanges.job
+        let request = ExportRequest(toHost: "10.0.0.5", port: 6_379, by: nodes[1], boot: 3)
+        let created = StubCluster.created
+        cluster.apply(
+            .createJob(
+                Job(id: id, kind: .keyExport(request), createdAt: created, createdBy: "test")))
+        switch code {
+        case .exportHalted: cluster.apply(.advanceJob(id, phase: .halted))
+        case .exportStalled: fail(["export"], for: 1_000)
+        default: cluster.apply(.endJob(id, .failed(.notReady("its node is down")), at: created))
+        }
+        return "operation:\(id)"
     }
 
     /// - Returns: The subject of the slot.

@@ -33,6 +33,7 @@ final class MetricsCollector: Sendable {
                     write(view, service.latestPlan(in: view), at: now)
                 })
             OperationMetrics.writeAges(view.state, at: now, to: &page)
+            ExportMetrics.write(view.state, of: service, at: now, to: &page)
             MaintenanceMetrics.write(view, at: now, to: &page)
         }
         http.write(to: &page)
