@@ -71,7 +71,23 @@ def await_copy(cluster, target, key="copied"):
     wait_until(lambda: Client(target.nodes)("GET", key) == value, "the target has the key", 60)
 
 
-def await_closed_slots(cluster):
+def begin_held_cutover(cluster, job, target):
+    """Returns when the slots are closed, and a last key waits for the paused target.
+
+    The cutover leaves the slots open while the target takes nothing. It then copies the largest
+    changing value only after it has closed them, and the target is paused again by that time.
+    """
+    owner, count = cluster.primary_of("{h}"), 5_000
+    target.ask("CLIENT PAUSE", 600_000, "WRITE")
+    owner.ask("SET", "{h}large", os.urandom(500_000))
+    load(owner, ([b"SET", b"{h}%d" % number, b"1"] for number in range(count)))
+    request_cutover(cluster, job, wait="0s")
+    wait_until(lambda: "lets writes go on" in str(cluster.operation(job)["blockers"]), "a blocker")
+    assert owner.ask("APPEND", "{h}large", "!") == 500_001
+    with cluster.nodes[0].suspended():
+        target.ask("CLIENT UNPAUSE")
+        wait_until(lambda: target.ask("EXISTS", f"{{h}}{count - 1}"), "the keys", interval=0.005)
+        target.ask("CLIENT PAUSE", 600_000, "WRITE")
     wait_until(lambda: any("closed to writes" in str(node.attempt("DEL", "no such key"))
                            for node in cluster.nodes), "closed slots")
 
@@ -199,11 +215,7 @@ def test_keys_that_the_target_loses_are_copied_again(fault, is_cutting_over):
         await_copy(cluster, theirs)
         wait_until(lambda: replica.ask("DBSIZE") == len(all_contents(ours)), "the replica's keys")
         if is_cutting_over:
-            # The last key does not arrive, so the cutover is still waiting at the fault.
-            target.ask("CLIENT PAUSE", 60_000, "WRITE")
-            Client(cluster.nodes)("SET", "last", 1)
-            request_cutover(cluster, job, wait="0s")
-            await_closed_slots(cluster)
+            begin_held_cutover(cluster, job, target)
         # The export sees the whole fault at once, and cannot finish in the middle of it.
         with cluster.nodes[0].suspended():
             if fault is evict:
@@ -318,8 +330,9 @@ def test_a_target_that_is_too_small_is_a_blocker_until_it_has_room():
         for policy, reason in (("noeviction", "OOM"), ("allkeys-random", "has evicted keys")):
             target.ask("CONFIG SET", "maxmemory-policy", policy)
             wait_until(lambda text=reason: text in str(cluster.operation(job)["blockers"]), reason)
-        refused = request_cutover(cluster, job, wait="60s")
-        assert refused["phase"] == "following" and "the cutover failed" in str(refused["blockers"])
+        request_cutover(cluster, job, wait="0s")
+        refused = cluster.await_following(job, 130)
+        assert "the cutover failed" in str(refused["blockers"])
         wait_until(lambda: cluster.nodes[0].takes_write("late"), "the cluster takes writes")
         target.ask("CONFIG SET", "maxmemory", 0)
         cut_over(cluster, job)
@@ -400,10 +413,8 @@ def test_a_cutover_goes_on_through_the_failover_of_one_of_our_primaries():
         fill(ours, expires_fields=False)
         with Application(ours, expires_fields=False) as application:
             job = begin(cluster, target)
-            target.ask("CLIENT PAUSE", 60_000, "WRITE")
             application.await_writes()
-            request_cutover(cluster, job, wait="0s")
-            await_closed_slots(cluster)
+            begin_held_cutover(cluster, job, target)
             cluster.primaries()[1].kill()
             target.ask("CLIENT UNPAUSE")
             cluster.finish(job)
@@ -456,11 +467,8 @@ def test_the_slots_open_when_the_node_of_a_cutover_dies():
     with standalone() as target, Cluster(3) as cluster:
         wait_until(lambda: cluster.get("/v1/raft")["failure_tolerance"], "three voters", 60)
         job = begin(cluster, target)
-        target.ask("CLIENT PAUSE", 600_000, "WRITE")
         survivor = cluster.primaries()[2]
-        survivor.ask("SET", "a", 1)
-        request_cutover(cluster, job, wait="0s")
-        await_closed_slots(cluster)
+        begin_held_cutover(cluster, job, target)
         cluster.nodes.pop(0).kill()
         wait_until(lambda: survivor.takes_write("a"), "the cluster takes writes", 15)
         await_failure(cluster, job, "start it again")
