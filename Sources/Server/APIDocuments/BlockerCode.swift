@@ -90,9 +90,9 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     /// The receiving side of an import or an export cannot store some of the data. For an import,
     /// set `partial` to skip that data.
     case unsupportedData = "unsupported_data"
-    /// The import temporarily cannot read or write some keys, and will retry.
+    /// The import temporarily cannot copy some keys, or its cutover waits for them.
     case importStalled = "import_stalled"
-    /// The export temporarily cannot read or write some keys, and will retry.
+    /// The export temporarily cannot copy some keys, or its cutover waits for them.
     case exportStalled = "export_stalled"
     /// The export's target rejected a command, is paused, or is this cluster.
     case targetUnusable = "target_unusable"
