@@ -1,6 +1,7 @@
 """Nodes that a recovery names as lost were only cut off. They return, and give way."""
 
 import contextlib
+import datetime
 import itertools
 import subprocess
 import time
@@ -11,6 +12,7 @@ import redis
 from Tests.System.Support.hosted import HostedCluster
 from Tests.System.Support.processes import Repeater, wait_until
 from Tests.System.Support.resp import Client, slot_of
+from Tests.System.Support.servers import with_archive
 from Tests.System.Support.tools import product, report
 from Tests.System.Support.workloads import KEYS, Ledger, writers
 
@@ -111,3 +113,46 @@ def test_nodes_that_were_only_cut_off_stop_serving_and_rejoin(durability):
         for node, stray in strays.items():
             assert Client(cluster.nodes)("GET", stray.key) is None
             assert stray.key.encode() in diverged_writes(cluster, node)
+
+
+def await_archive(node):
+    """Waits until the archive can restore the present, as far as the node's side knows."""
+    def archived_until():
+        windows = node.get("/v1/archive")["windows"]
+        return datetime.datetime.fromisoformat(windows[-1]["end_at"]).timestamp() if windows else 0
+
+    now = time.time()
+    wait_until(lambda: archived_until() > now, "the window reaches the present", 60)
+
+
+def test_the_survivors_take_the_archive_from_the_side_that_was_cut_off(tmp_path):
+    def archived_key_count():
+        await_archive(survivors[0])
+        job = survivors[0].call("POST", "/v1/archive/verify?wait=60s", {"at": "latest"})
+        return job["archive"]["key_count"]
+
+    def write(prefix, count):
+        client = Client(survivors)
+        for number in range(count):
+            wait_until(lambda key=f"{prefix}{number}": client("SET", key, 1), "a write", 30)
+        return sum(node.ask("DBSIZE") for node in set(cluster.owners()))
+
+    with HostedCluster(durability="async", **with_archive(tmp_path)) as cluster:
+        lost = choose_lost(cluster)
+        survivors = [node for node in cluster.nodes if node not in lost]
+        cluster.nodes = survivors + lost
+        await_archive(survivors[0])
+        with partition(cluster, lost, survivors):
+            # The side with most voters fails its shards over, and goes on archiving.
+            for tag in KEYS:
+                wait_until(lambda tag=tag: any(node.takes_write(f"{{{tag}}}stray") for node in lost),
+                           f"the other side serves {tag}", 60)
+            await_archive(lost[0])
+            recover(lost, survivors)
+            assert write("during", 20) == archived_key_count()
+            wait_until(lambda: lost[0].get("/v1/archive")["state"] == "diverged",
+                       "the other side has stopped archiving", 30)
+        cluster.await_shape()
+        assert write("after", 20) == archived_key_count()
+        assert not [finding for finding in cluster.get("/v1/cluster/findings")["findings"]
+                    if finding["code"].startswith("archive_")]

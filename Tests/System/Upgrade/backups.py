@@ -91,6 +91,8 @@ def restore_elsewhere(cluster, application, backups, build):
         with Cluster(1, **cluster.settings | build._asdict()) as empty:
             empty.emberctl("restore", *(() if saved is backups.directory else origin),
                            *saved.source, "--yes")
+            # Since 0.9.0, the user comes back disabled.
+            empty.call("PATCH", f"/v1/users/{USER}", {"is_enabled": True})
             application.check(empty.nodes, saved.start, saved.end)
 
 
