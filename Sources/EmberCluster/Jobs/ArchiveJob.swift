@@ -120,6 +120,10 @@ package struct RestoreRequest: Hashable, Sendable {
     package var takesSettings = false
     /// The name of the token that the requesting client uses. No token from the backup replaces it.
     package var keptToken: String?
+    /// Whether the users and tokens come back as they were, although they may have been revoked.
+    package var revivesCredentials = false
+    /// The users that come back disabled, for the job's result. Empty at feature level 7.
+    package var disabledUsers: [String] = []
     /// Whether the client has asked for the recovery of a lost cluster.
     package var isClusterRecovery = false
 
@@ -283,7 +287,13 @@ extension ArchiveRequest: JobRequest {
     /// The maximum number of running archive jobs. The primaries work on them one after the other.
     private static let runningLimit = 4
 
-    package var level: FeatureLevel { restore?.keys == nil ? .seventh : .eighth }
+    package var level: FeatureLevel {
+        guard let restore else { return .seventh }
+        let isOld =
+            restore.keys == nil && !restore.revivesCredentials && restore.disabledUsers.isEmpty
+        return isOld ? .seventh : .eighth
+    }
+
     package var requiredRole: AccessRole { .admin }
 
     /// The request's fields for the audit. The pattern comes last, because the audit cuts long
@@ -296,6 +306,7 @@ extension ArchiveRequest: JobRequest {
             ("at_ms", reading.flatMap { $0.cuts.isEmpty ? nil : $0.time }),
             ("on_conflict", restore?.onConflict), ("database", restore?.database),
             ("close_slots", restore?.closesSlots == true ? true : nil),
+            ("revive_credentials", restore?.revivesCredentials == true ? true : nil),
             ("slot_count", slots == .all ? nil : slots.count),
             ("key_count", restore?.keys?.names.count),
             (

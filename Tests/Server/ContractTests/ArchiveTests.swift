@@ -376,7 +376,9 @@ extension RunningAPI {
     @Test func `saved users need a secret, lock no caller out, and leave its token`() async throws {
         try await withArchive(after: { $0.addUsers() }) { api in
             let body =
-                #"{"backup_id":"\#(StubArchive.backups[0])","on_conflict":"keep","with":["users"]}"#
+                #"{"backup_id":"\#(StubArchive.backups[0])","on_conflict":"keep","with":["users"],"#
+                + #""revive_credentials":true}"#
+            api.cluster.apply(.raiseLevel(.eighth, seen: 1_000))
             api.cluster.published.access.configure(hasClusterSecret: false)
             try await api.expectRefusal("no_cluster_secret", of: body)
             api.cluster.published.access.configure(hasClusterSecret: true)

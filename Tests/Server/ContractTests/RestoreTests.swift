@@ -248,6 +248,57 @@ import Testing
         }
     }
 
+    @Test func `by default a missing user comes back disabled, and without its token`() async throws
+    {
+        try await RunningAPI.run { api in
+            api.cluster.close()
+            var request = Exchanges.restoreUsers(
+                [Self.user("old", .admin)], [Self.token("old", secret: "revoked")], revives: false)
+            request.fields["Authorization"] = "Bearer admin"
+            var dryRun = request
+            dryRun.target += "?dry_run"
+            let warnings = try await api.send(dryRun).json()["warnings"]?.strings ?? []
+            let expected = ["old (admin); enable each", "since: old; create new tokens"]
+            #expect(warnings.elementsEqual(expected) { $0.contains($1) }, "\(warnings)")
+            #expect(try await api.send(request).json()["disabled_users"]?.strings == ["old"])
+            let access = api.cluster.published.view.state.access
+            #expect(access.users["old"]?.isEnabled == false && access.tokens["old"] == nil)
+            #expect(try await status(of: "revoked", at: api) == 401)
+        }
+    }
+
+    @Test func `by default a present user gets no former right, and keeps its token`() async throws
+    {
+        try await RunningAPI.run { api in
+            api.cluster.close()
+            let before = api.cluster.published.view.state.access
+            var request = Exchanges.restoreUsers(
+                [Self.user("admin", .viewer), Self.user("viewer", .admin, isOpen: true)],
+                [Self.token("viewer", secret: "former")], revives: false)
+            request.fields["Authorization"] = "Bearer admin"
+            let warnings = ["the backup's: admin, viewer;", "not restored"]
+            try await expect(request, blockedBy: nil, warnings: warnings, at: api)
+            #expect(api.cluster.published.view.state.access == before)
+        }
+    }
+
+    @Test func `the former password of default closes an open cluster, but does not log in`()
+        async throws
+    {
+        try await RunningAPI.run { api in
+            api.cluster.addUsers()
+            var anybody = Self.user("default", .admin)
+            anybody.passwordHashes = [SecretHash(hashing: "former".utf8)]
+            var request = Exchanges.restoreUsers([anybody], wasClosed: true, revives: false)
+            let refusal = try await api.send(request)
+            #expect(refusal.text.contains("locks_out"))
+            request.fields["Authorization"] = "Bearer admin"
+            #expect(try await api.send(request).json()["disabled_users"]?.strings == ["default"])
+            #expect(api.cluster.published.view.state.access.users["default"]?.isEnabled == false)
+            #expect(try await status(of: nil, at: api) == 401)
+        }
+    }
+
     @Test func `the plan names the users that are replaced`() async throws {
         try await RunningAPI.run { api in
             api.cluster.close()

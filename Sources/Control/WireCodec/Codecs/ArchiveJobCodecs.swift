@@ -80,8 +80,39 @@ extension SampleKey: WireCodable {
     }
 }
 
+private struct UserNames: WireCodable {
+    private(set) var names: [String] = []
+
+    init(_ names: [String]) { self.names = names }
+
+    func encode(into writer: inout WireWriter) { writer.list(names) { $0.text($1) } }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        for _ in 0..<(try reader.count("users", limit: User.countLimit)) {
+            names.append(try reader.text("user", limit: User.nameByteLimit))
+        }
+        try reader.refuseDefaults("users", names.isEmpty)
+    }
+}
+
 extension RestoreRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
+        encodeWithoutTail(into: &writer)
+        writer.tagged(1, keys)
+        writer.tagged(2, flag: revivesCredentials)
+        writer.tagged(3, disabledUsers.isEmpty ? nil : UserNames(disabledUsers))
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        try self.init(withoutTailFrom: &reader)
+        keys = try reader.tagged(1, "keys")
+        revivesCredentials = try reader.taggedFlag(2, "revives credentials")
+        disabledUsers = try reader.tagged(3, "disabled users", as: UserNames.self)?.names ?? []
+    }
+
+    /// For a step of a shard's recovery. Other fields follow the request there, and a reader would
+    /// take them for tagged fields.
+    func encodeWithoutTail(into writer: inout WireWriter) {
         writer.value(reading)
         var filters: UInt8 = (pattern == nil ? 0 : 1) | (database == nil ? 0 : 2)
         if slots != .all { filters |= 4 }
@@ -99,10 +130,9 @@ extension RestoreRequest: WireCodable {
         writer.bool(takesFunctions)
         writer.bool(takesSettings)
         writer.optionalText(keptToken)
-        writer.tagged(1, keys)
     }
 
-    package init(from reader: inout WireReader) throws(WireError) {
+    init(withoutTailFrom reader: inout WireReader) throws(WireError) {
         self.init(try reader.value(as: ArchiveReading.self))
         let filters = try reader.uint8("filters")
         guard filters <= 127 else { throw reader.error("filters", .unknownKind(UInt64(filters))) }
@@ -131,7 +161,6 @@ extension RestoreRequest: WireCodable {
             closesSlots = try reader.bool("closes slots")
         }
         try readExtras(from: &reader)
-        keys = try reader.tagged(1, "keys")
     }
 
     /// Reads what the restore brings back besides keys.

@@ -58,7 +58,8 @@ extension ShardRecoveryStep: WireCodable {
         switch kind {
         case .assign: writer.uint8(0)
         case .restore(let request, let id, let time):
-            writer.kind(1, request)
+            writer.uint8(1)
+            request.encodeWithoutTail(into: &writer)
             writer.value(id)
             writer.signedVarint(time)
         }
@@ -68,10 +69,9 @@ extension ShardRecoveryStep: WireCodable {
         switch try reader.uint8("step") {
         case 0: self.init(.assign)
         case 1:
+            let request = try RestoreRequest(withoutTailFrom: &reader)
             self.init(
-                .restore(
-                    try reader.value(), as: try reader.value(), at: try reader.signedVarint("time"))
-            )
+                .restore(request, as: try reader.value(), at: try reader.signedVarint("time")))
         case let kind: throw reader.error("step", .unknownKind(UInt64(kind)))
         }
     }

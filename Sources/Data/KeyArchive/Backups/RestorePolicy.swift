@@ -28,6 +28,8 @@ package struct RestorePolicy: Sendable {
     package var added: [RestoredPart] = []
     /// Which of the users, functions and settings are left out, whatever the default is.
     package var skipped: [RestoredPart] = []
+    /// Whether restored users and tokens work as they did, although they may have been revoked.
+    package var revivesCredentials = false
 
     package static let leftOpenWarning =
         """

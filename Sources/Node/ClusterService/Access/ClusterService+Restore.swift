@@ -2,30 +2,36 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// Restores the users and tokens of a backup into a cluster that is already formed. They
-    /// replace those of the same name. The caller stays an admin. Afterwards the cluster is closed
-    /// to clients without credentials if it was before, or if the backup's cluster was.
+    /// Restores the users and tokens of a backup into a cluster that is already formed. The caller
+    /// stays an admin. Afterwards the cluster is closed to clients without credentials if it was
+    /// before, or if the backup's cluster was.
     ///
     /// - Parameters:
     ///   - wasClosed: The cluster of the backup refused clients without credentials. Its state
     ///     does not show that if only the token files of its nodes had closed it.
+    ///   - trusted: The credentials that count as not revoked; see ``RestoredAccess``.
     ///   - keptToken: The name of a token that is not replaced; by default that of the caller.
     /// - Throws: ``ClusterError/blocked(_:)`` without a cluster secret, and if the caller would be
     ///   locked out.
     package func restoreUsers(
-        of backup: ClusterState, wasClosed: Bool, keeping keptToken: String? = nil
+        of backup: ClusterState, wasClosed: Bool, trusting trusted: AccessState,
+        keeping keptToken: String? = nil
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try authorize(.admin)
         if receipt != nil { return await unchangedAccess() }
         let view = try await planningView()
-        var warnings: [ChangePlan.Warning] = []
-        let users = restoredUsers(of: backup, wasClosed: wasClosed, in: view.state, &warnings)
+        let restored = restoredAccess(
+            of: backup, wasClosed: wasClosed, trusting: trusted, in: view.state)
+        var warnings = restored.warnings
+        let hasUsers = !restored.users.isEmpty || !restored.tokens.isEmpty
+        let users = hasUsers ? withDefault(restored.users, in: view.state) : []
         if view.state.hasDatabases, !backup.hasDatabases, !backup.access.users.isEmpty {
             warnings.append(.opensAllDatabases)
         }
         let kept = keptToken ?? tokenOfCaller(replacedBy: backup, in: view.state)
-        if let kept { warnings.append(.keepsToken(kept)) }
-        let tokens = backup.access.tokens.filter { $0.name != kept }
+        let tokens = restored.tokens.filter { $0.name != kept }
+        if let kept, tokens.count < restored.tokens.count { warnings.append(.keepsToken(kept)) }
+        let disabled = restored.disabledUsers.map(\.name)
         let command = ClusterCommand.changeAccess(.restore(users, tokens))
         do throws(ClusterError) {
             if !users.isEmpty || !tokens.isEmpty { try requireClusterSecret() }
@@ -36,29 +42,24 @@ extension ClusterService {
         return PlannedChange { view throws(ClusterError) in
             var plan = try ChangePlan(entry: command, in: view)
             plan.warnings = warnings + view.state.access.warnings(replacingBy: users, tokens)
-            plan.warnings += view.state.access.warnings(creating: users, tokens)
+            let others = users.filter { !disabled.contains($0.name) }
+            plan.warnings += view.state.access.warnings(creating: others, tokens)
             return plan
         } commit: { () throws(ClusterError) in
             try await commit(command)
-            return await outcome(count: users.count)
+            var result = await outcome(count: users.count)
+            result.disabledUsers = disabled
+            return result
         }
     }
 
-    private func restoredUsers(
-        of backup: ClusterState, wasClosed: Bool, in state: ClusterState,
-        _ warnings: inout [ChangePlan.Warning]
-    ) -> [User] {
-        var users = backup.access.users.filter { $0.name != User.defaultName }
-        let isOpen = user(named: User.defaultName, in: state)?.isOpen == true
-        let saved = backup.access.users[User.defaultName]
-        if let saved, !saved.isOpen || isOpen && !wasClosed {
-            users.append(saved)
-        } else if isOpen, wasClosed {
-            users.append(User(name: User.defaultName))
-        } else if saved != nil {
-            warnings.append(.keepsDefaultUser)
-        }
-        return users.isEmpty && backup.access.tokens.isEmpty ? [] : withDefault(users, in: state)
+    func restoredAccess(
+        of backup: ClusterState, wasClosed: Bool, trusting trusted: AccessState,
+        in state: ClusterState
+    ) -> RestoredAccess {
+        RestoredAccess(
+            backup.access, wasClosed: wasClosed, trusting: trusted, into: state.access,
+            isOpen: user(named: User.defaultName, in: state)?.isOpen == true)
     }
 
     /// The name of the caller's token, if the backup has another token of that name.
@@ -95,9 +96,7 @@ extension AccessState {
             let isImplicit = user.name == User.defaultName && (user.isOpen || !user.isEnabled)
             return users[user.name] == nil && !isImplicit
         }
-        let userNames = newUsers.map { user in
-            user.role.map { "\(user.name) (\($0))" } ?? "\(user.name) (no role)"
-        }
+        let userNames = newUsers.map(\.nameWithRole)
         let newTokens = savedTokens.filter { tokens[$0.name] == nil }
         let tokenNames = newTokens.map { "\($0.name) (\($0.role))" }
         return [("users", userNames), ("tokens", tokenNames)].compactMap { kind, names in

@@ -11,6 +11,8 @@ package struct AccessOutcome: Hashable, Sendable {
     package let count: Int
     /// The members that have not confirmed the change. They apply it when they hear of it.
     package let pending: [NodeID]
+    /// The users that a restore has brought back disabled.
+    package var disabledUsers: [String] = []
 }
 
 /// The fields of a user that a request names. The others are nil.

@@ -69,6 +69,8 @@ extension ClusterService {
             // the cluster was empty then. Keep them, so that the retry is the same request.
             let policy = request.policy
             restore.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
+            restore.revivesCredentials = restore.takesUsers && policy.revivesCredentials
+            restore.disabledUsers = earlier.disabledUsers
             return ArchiveRequest(.restore(restore))
         }
         let isForeign = request.cluster ?? state.id != state.id
@@ -82,8 +84,8 @@ extension ClusterService {
         restore.isOfPartialBackup = base?.isPartial == true
         restore.parts = parts
         if restore.takesUsers {
-            let saved = try await savedState(of: restore.reading).state
-            restore.keptToken = tokenOfCaller(replacedBy: saved, in: state)
+            restore.revivesCredentials = request.policy.revivesCredentials
+            try await noteAccess(in: &restore, for: state)
         } else if !request.policy.skipped.contains(.users) {
             try await requireProtection(ofKeysIn: restore.reading, in: state)
         }

@@ -283,8 +283,9 @@ extension ClusterService {
         }
         if request.takesFunctions { try await service.restoreFunctions(of: saved).commit() }
         if request.takesUsers {
+            let trusted = try await trustedAccess(for: request, saved: saved)
             try await service.restoreUsers(
-                of: saved, wasClosed: wasClosed, keeping: request.keptToken
+                of: saved, wasClosed: wasClosed, trusting: trusted, keeping: request.keptToken
             )
             .commit()
         }

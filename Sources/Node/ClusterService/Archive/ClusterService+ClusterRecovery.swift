@@ -106,6 +106,7 @@ extension ClusterState {
             else { return false }
             return earlier.isClusterRecovery && earlier.hasSameKeys(as: request)
                 && earlier.onConflict == request.onConflict && earlier.parts == request.parts
+                && earlier.revivesCredentials == request.revivesCredentials
         }
     }
 }

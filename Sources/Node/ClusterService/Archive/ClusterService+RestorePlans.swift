@@ -164,10 +164,11 @@ extension ClusterService {
         {
             plan.add(try await show(view))
         }
-        if request.takesUsers,
-            let show = try await unconditional.restoreUsers(of: saved, wasClosed: wasClosed).plan
-        {
-            plan.add(try await show(view))
+        if request.takesUsers {
+            let trusted = try await trustedAccess(for: request, saved: saved)
+            let change = try await unconditional.restoreUsers(
+                of: saved, wasClosed: wasClosed, trusting: trusted)
+            if let show = change.plan { plan.add(try await show(view)) }
         }
         return settings
     }

@@ -250,10 +250,18 @@ public struct UserRestoreRequestDocument: Codable, Hashable, Sendable {
     /// them too. The snapshot does not record that requirement if it came only from
     /// `--bootstrap-token-file`. Defaults to false.
     public var was_closed: Bool?
+    /// Restores users and tokens exactly as they were, including any that were revoked since.
+    /// Defaults to false.
+    public var revive_credentials: Bool?
 
     /// Creates the document. The server validates the values.
-    public init(snapshot: SnapshotDocument, was_closed: Bool? = nil) {
+    public init(
+        snapshot: SnapshotDocument,
+        was_closed: Bool? = nil,
+        revive_credentials: Bool? = nil
+    ) {
         self.snapshot = snapshot
         self.was_closed = was_closed
+        self.revive_credentials = revive_credentials
     }
 }

@@ -327,6 +327,11 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
     public var point: String?
     /// The cluster whose archive to read. Defaults to this cluster.
     public var cluster_id: String?
+    /// Beta. If users are restored, brings them and their tokens back exactly as they were,
+    /// including any that were revoked since. By default, users that this cluster has stay as they
+    /// are, the other users come back disabled, and no token is restored. `recover_cluster` does
+    /// not need this for the latest time in the archive. Requires feature level 8.
+    public var revive_credentials: Bool?
     /// Recovers a lost cluster into this new cluster. `cluster_id` then defaults to the only other
     /// cluster in the archive location, and the time to the newest data of each shard. Users,
     /// functions and settings are restored unless you skip them, and the slots stay closed to
@@ -383,6 +388,7 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
         at: String? = nil,
         point: String? = nil,
         cluster_id: String? = nil,
+        revive_credentials: Bool? = nil,
         recover_cluster: Bool? = nil,
         pattern: String? = nil,
         pattern_encoding: String? = nil,
@@ -400,6 +406,7 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
         self.at = at
         self.point = point
         self.cluster_id = cluster_id
+        self.revive_credentials = revive_credentials
         self.recover_cluster = recover_cluster
         self.pattern = pattern
         self.pattern_encoding = pattern_encoding

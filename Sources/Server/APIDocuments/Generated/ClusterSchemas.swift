@@ -41,6 +41,10 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
     /// closed, the restore fails without writing, and opens them again. A restore never deletes
     /// keys that are not in the archive.
     public var on_conflict: String?
+    /// Beta. The users that a restore brings back disabled and without tokens. To enable one, set
+    /// `is_enabled` with `PATCH /v1/users/{name}`. Omitted if there are none, and below feature
+    /// level 8.
+    public var disabled_users: [String]?
     /// The number of slots remaining in the current phase. It can increase after a failover.
     public var slots_left: Int
     /// The number of slots to restore, if the request was limited to certain slots.
@@ -68,6 +72,7 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
         origin: String? = nil,
         pattern: String? = nil,
         on_conflict: String? = nil,
+        disabled_users: [String]? = nil,
         slots_left: Int,
         slot_count: Int? = nil,
         key_count: Int? = nil,
@@ -83,6 +88,7 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
         self.origin = origin
         self.pattern = pattern
         self.on_conflict = on_conflict
+        self.disabled_users = disabled_users
         self.slots_left = slots_left
         self.slot_count = slot_count
         self.key_count = key_count
@@ -259,9 +265,13 @@ public struct ChangeResultDocument: Codable, Hashable, Sendable {
     /// two seconds. They keep using the previous state until the change reaches them. Other changes
     /// do not wait for all nodes, and the list is empty.
     public var pending_node_ids: [String]
+    /// Beta. For a restore of users: those that came back disabled and without tokens. To enable
+    /// one, set `is_enabled` with `PATCH /v1/users/{name}`. Omitted if there are none.
+    public var disabled_users: [String]?
 
-    package init(pending_node_ids: [String]) {
+    package init(pending_node_ids: [String], disabled_users: [String]? = nil) {
         self.pending_node_ids = pending_node_ids
+        self.disabled_users = disabled_users
     }
 }
 

@@ -65,6 +65,7 @@ extension RestoreRequestDocument {
         }
         request.policy.onConflict =
             try on_conflict?.choice(\RestoreRequest.Conflict.name, at: "/on_conflict") ?? .refuse
+        request.policy.revivesCredentials = revive_credentials ?? false
         request.policy.allowsEviction = allow_eviction ?? false
         request.policy.closesSlots = close_slots
         guard slots?.isEmpty != true else {
@@ -131,6 +132,7 @@ extension RestoreRequestDocument {
         if request.closesSlots || request.onConflict == .refuse {
             close_slots = request.closesSlots
         }
+        if request.revivesCredentials { revive_credentials = true }
         if request.isClusterRecovery { recover_cluster = true }
         if let selection = request.keys {
             show(selection, mayReadKeys: reader.mayReadKeys)
@@ -226,6 +228,7 @@ extension ArchiveRequest: DocumentedJob {
             if slots != .all { details.slot_count = slots.count }
             details.pattern = request.pattern
             details.on_conflict = request.on_conflict
+            if !restore.disabledUsers.isEmpty { details.disabled_users = restore.disabledUsers }
         }
         document.archive = details
     }

@@ -63,11 +63,17 @@ extension ControlHandlers {
         _ = try request.query()
         let body = try request.json(UserRestoreRequestDocument.self)
         let backup = try body.snapshot.restoredState
-        return try await service.restoreUsers(of: backup, wasClosed: body.was_closed ?? false)
-            .replying(revocation)
+        let change = try await service.restoreUsers(
+            of: backup, wasClosed: body.was_closed ?? false,
+            trusting: body.revive_credentials == true ? backup.access : AccessState())
+        return change.replying { outcome in
+            var result = ChangeResultDocument(pending_node_ids: outcome.pendingIDs)
+            if !outcome.disabledUsers.isEmpty { result.disabled_users = outcome.disabledUsers }
+            return try reply(result, from: localReading)
+        }
     }
 
-    /// The reply to a deletion or a restore. It names the nodes that have not applied it yet.
+    /// The reply to a deletion. It names the nodes that have not applied it yet.
     func revocation(_ outcome: AccessOutcome) throws(Problem) -> HTTPResponse {
         try changeResult(pending: outcome.pendingIDs)
     }

@@ -145,6 +145,7 @@ extension RestoreRequestDocument {
         if policy.slots != .all { slots = policy.slots.ranges.map { SlotRangeInput($0) } }
         database = policy.database?.index
         on_conflict = "\(policy.onConflict)"
+        if policy.revivesCredentials { revive_credentials = true }
         if policy.allowsEviction { allow_eviction = true }
         close_slots = policy.closesSlots
         with = policy.added.map(\.rawValue).withoutRepeats
@@ -243,7 +244,9 @@ extension ArchiveOperationDocument: OperationText {
     }
 
     func advice(after operation: OperationDocument) -> [StyledText] {
-        guard operation.kind == OperationKind.backup.rawValue else { return [] }
+        guard operation.kind == OperationKind.backup.rawValue else {
+            return CredentialOptions.advice(aboutDisabled: disabled_users)
+        }
         return ["  Verify it:  emberctl backup verify \(backup_id)"]
     }
 }

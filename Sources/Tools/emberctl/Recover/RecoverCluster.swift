@@ -11,7 +11,8 @@ struct RecoverCluster: ParsableCommand {
         discussion: """
             Finds the lost cluster in the archive location, and restores the newest data of each \
             shard with the users, tokens, functions and settings. Clients cannot use the keys \
-            until all are back. If the recovery is interrupted, run the same command again.
+            until all are back. From an earlier time or a backup, users come back disabled and \
+            without tokens. If the recovery is interrupted, run the same command again.
             """)
 
     @OptionGroup var source: SourceCluster
@@ -44,6 +45,7 @@ struct RecoverCluster: ParsableCommand {
     @Flag(help: "Allows a cluster with an eviction policy to evict keys that do not fit.")
     var allowEviction = false
 
+    @OptionGroup var credentials: CredentialOptions
     @OptionGroup var change: ChangeOptions
     @OptionGroup var follow: FollowOptions
     @OptionGroup var options: GlobalOptions
@@ -54,6 +56,7 @@ struct RecoverCluster: ParsableCommand {
         policy.database = database
         if let onConflict { policy.onConflict = onConflict == .keep ? .keep : .replace }
         policy.allowsEviction = allowEviction
+        policy.revivesCredentials = credentials.reviveCredentials
         policy.skipped = RestoredPart.allCases.filter { skip.contains($0) }
         var request = RestoreRequestDocument(at: at?.text, cluster_id: try source.id(with: client))
         request.recover_cluster = true

@@ -31,7 +31,7 @@ struct Restore: ParsableCommand {
             """,
         discussion: """
             Verifies the data, shows the plan, and asks for confirmation. A full restore of \
-            another cluster into an empty cluster includes users, tokens, functions and settings. \
+            another cluster into an empty cluster includes users, functions and settings. \
             Otherwise these are left unchanged. A restore never removes a key, but '--on-conflict \
             replace' overwrites keys of the same name. Without --on-conflict, the slots must be \
             empty, and are closed to clients until the restore has succeeded. If the restore is \
@@ -107,6 +107,7 @@ struct Restore: ParsableCommand {
             """)
     var closeSlots: Bool?
 
+    @OptionGroup var credentials: CredentialOptions
     @OptionGroup var keys: KeyFileOption
     @OptionGroup(title: "From the archive") var archive: ArchiveRestore
     @OptionGroup var change: ChangeOptions
@@ -167,6 +168,7 @@ struct Restore: ParsableCommand {
         policy.allowsEviction = allowEviction
         policy.closesSlots = closeSlots
         policy.added = additions
+        policy.revivesCredentials = credentials.reviveCredentials
         policy.skipped = RestoredPart.allCases.filter { skip.contains($0) }
         return policy
     }
@@ -206,7 +208,7 @@ struct Restore: ParsableCommand {
         request.allow_eviction = allowEviction ? true : nil
         var plan = try RestorePlan(request, client: client)
         if parts.contains(.users) {
-            try plan.addUsers(of: backup.manifest)
+            try plan.addUsers(of: backup.manifest, reviving: credentials.reviveCredentials)
         } else if isForeign, backup.manifest.wasProtected {
             try plan.checkAccess(skipsUsers: skip.contains(.users))
         }

@@ -36,12 +36,14 @@ struct RestorePlan {
         warnings.append(RestorePolicy.leftOpenWarning)
     }
 
-    mutating func addUsers(of manifest: BackupManifest) throws {
-        let users = UserRestoreRequestDocument(
+    mutating func addUsers(of manifest: BackupManifest, reviving: Bool) throws {
+        var users = UserRestoreRequestDocument(
             snapshot: manifest.snapshot, was_closed: manifest.was_closed)
+        if reviving { users.revive_credentials = true }
         try add(
             APIRequest("POST", "/v1/cluster/restore_users", json: users),
-            "restore \(Format.count(manifest.users.count, "user")) with their tokens"
+            "restore \(Format.count(manifest.users.count, "user"))"
+                + (reviving ? " with their tokens" : "")
                 + (manifest.was_closed ? "; clients will need credentials" : ""),
             override: "skip_users")
     }
@@ -183,7 +185,13 @@ struct RestorePlan {
     func apply(reason: String?) throws -> APIRequest {
         for var request in changes {
             request.headers["X-Reason"] = reason
-            try client.send(request)
+            let reply = try client.send(request)
+            // The reply about settings is another document. The users are named at once, because
+            // they stay disabled if the upload fails.
+            let result = try? reply.decode(ChangeResultDocument.self)
+            for line in CredentialOptions.advice(aboutDisabled: result?.disabled_users) {
+                Terminal.note(line)
+            }
         }
         var start = start
         start.headers["X-Reason"] = reason

@@ -37,7 +37,7 @@ extension Exchanges {
 
     /// The request for a backup with these users and tokens.
     static func restoreUsers(
-        _ users: [User], _ tokens: [Token] = [], wasClosed: Bool = false
+        _ users: [User], _ tokens: [Token] = [], wasClosed: Bool = false, revives: Bool = true
     ) -> Request {
         var state = StubCluster.initialState
         _ = state.apply(.changeAccess(.restore(users, tokens)), at: 8)
@@ -47,7 +47,8 @@ extension Exchanges {
             """
             {"snapshot":{"cluster_id":"\(snapshot.cluster_id)","revision":\(snapshot.revision),\
             "byte_count":\(snapshot.byte_count),"crc32c":"\(snapshot.crc32c)",\
-            "state":"\(snapshot.state)"},"was_closed":\(wasClosed)}
+            "state":"\(snapshot.state)"},"was_closed":\(wasClosed),\
+            "revive_credentials":\(revives)}
             """)
     }
 }
