@@ -79,6 +79,7 @@ extension ImportSession {
             }
             return named < catchUp.start || named.duration(to: time.instant) > Self.restLimit
         }
+        if Int64(source.stream?.unreadByteCount ?? 0) > Self.streamLagLimit { return true }
         guard let offset = source.stream?.position?.offset, let address = source.address,
             let end = topology?.report(of: address)?.offset, end != .max, end > offset
         else { return false }
