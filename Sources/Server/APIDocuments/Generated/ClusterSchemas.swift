@@ -487,9 +487,9 @@ public struct ExportDocument: Codable, Hashable, Sendable {
     /// The total number of keys to copy. This and the following fields are null unless the
     /// exporting node has reported them.
     @Nullable public var keys_total: Int?
-    /// The percentage of the first copy that is complete.
+    /// The percentage of the first copy's keys that the target has taken.
     @Nullable public var percent: Double?
-    /// The average rate during the first copy.
+    /// The average rate at which the target has taken the keys of the first copy.
     @Nullable public var keys_per_second: Int?
     /// The estimated time until all keys are copied.
     @Nullable public var eta_ms: Int64?
@@ -872,11 +872,11 @@ public struct ImportDocument: Codable, Hashable, Sendable {
     /// The total number of keys to copy. This and the following fields are null unless the
     /// importing node has reported them.
     @Nullable public var keys_total: Int?
-    /// The percentage of the copy that is complete.
+    /// The percentage of the source's keys that this cluster has taken.
     @Nullable public var percent: Double?
     /// The number of bytes copied from the source.
     @Nullable public var bytes_copied: Int?
-    /// The average rate during the copy.
+    /// The average rate at which this cluster has taken the keys of the first copy.
     @Nullable public var keys_per_second: Int?
     /// The estimated time until all keys are copied.
     @Nullable public var eta_ms: Int64?
