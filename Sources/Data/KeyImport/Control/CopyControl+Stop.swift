@@ -45,6 +45,8 @@ extension CopyControl {
                     advice =
                         "if this keeps happening, raise the source's client-output-buffer-limit "
                         + "for replicas"
+                } else if mayRestart, record.abilities?.feed == .tracking {
+                    advice = "if this keeps happening, import with the feed 'replication'"
                 }
                 return end(failure(.interrupted("\(reason); \(advice)")))
             }
