@@ -147,7 +147,9 @@ extension ClusterService {
         let state = try await stableState()
         guard let target = state.nodes[node]?.shard else { throw .unknownNode(node) }
         let free = slots.intersection(state.slots.unassigned)
-        if !free.isEmpty { try await assign([SlotAssignment(shard: target, slots: free)]) }
+        if !free.isEmpty {
+            try await assignWithoutKeys([SlotAssignment(shard: target, slots: free)], in: view)
+        }
         let rest = slots.subtracting(free).subtracting(state.slots.slots(of: target))
         guard !rest.isEmpty else { return }
         await waitForEnd(ofMovesOf: rest)

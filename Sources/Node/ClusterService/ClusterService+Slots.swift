@@ -22,7 +22,7 @@ extension ClusterService {
             let busy = slots.intersection(SlotSet([run.range])).ranges[0].start
             throw .slotBusy(busy, owner: run.shard)
         }
-        try await assign([SlotAssignment(shard: shard, slots: slots)])
+        try await assignWithoutKeys([SlotAssignment(shard: shard, slots: slots)], in: view)
     }
 
     /// `CLUSTER DELSLOTS`: takes slots from whoever owns them.

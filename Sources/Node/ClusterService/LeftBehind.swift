@@ -39,27 +39,31 @@ extension ClusterService {
         _ assignments: [SlotAssignment]
     ) async throws(ClusterError) -> PlannedChange<SlotReport> {
         let view = try await viewToPlanOn()
-        let former = view.state.generations.formerOwners(besides: view.state.slots)
-        let left = assignments.flatMap { assignment in
-            leftBehind(
-                assignment.slots, of: former.filter { $0.shard != assignment.shard }, in: view)
-        }
+        let left = leftBehind(by: assignments, in: view)
         return reviewed(in: view) { view throws(ClusterError) in
             try Self.planAssignment(assignments, leaving: left, in: view)
         } commit: { () throws(ClusterError) in
-            try await assign(assignments)
-            // Also count slots whose former shard has been removed, because their keys are gone
-            // too.
-            let generations = view.state.generations
-            let orphans = assignments.flatMap(\.slots.slots).filter {
-                generations[$0] != 0 && generations.holder(of: $0) == nil
-            }
-            let emptied = SlotSet(left.flatMap(\.slots.ranges) + orphans.map { SlotRange($0) })
-            if !emptied.isEmpty, view.state.archive.isOn || view.state.hasCopyElsewhere {
-                await record(emptied: emptied)
-            }
+            try await assignWithoutKeys(assignments, in: view)
             return SlotReport(shards: assignments.map(\.shard), leftBehind: left)
         }
+    }
+
+    /// Like ``assign(_:)``, but also records the slots that lose their keys by it.
+    ///
+    /// - Parameter view: A view from before the assignment.
+    func assignWithoutKeys(
+        _ assignments: [SlotAssignment], in view: ClusterView
+    ) async throws(ClusterError) {
+        let left = leftBehind(by: assignments, in: view)
+        try await assign(assignments)
+        guard view.state.archive.isOn || view.state.hasCopyElsewhere else { return }
+        // Also count slots whose former shard has been removed, because their keys are gone too.
+        let generations = view.state.generations
+        let orphans = assignments.flatMap(\.slots.slots).filter {
+            generations[$0] != 0 && generations.holder(of: $0) == nil
+        }
+        let emptied = SlotSet(left.flatMap(\.slots.ranges) + orphans.map { SlotRange($0) })
+        if !emptied.isEmpty { await record(emptied: emptied) }
     }
 
     /// Takes slots from all owners, or from one only. Slots without an owner do not change.
@@ -79,6 +83,15 @@ extension ClusterService {
         } commit: { () throws(ClusterError) in
             try await commit(.unassignSlots(slots, from: shard))
             return SlotReport(shards: owners, leftBehind: left)
+        }
+    }
+
+    private func leftBehind(by assignments: [SlotAssignment], in view: ClusterView) -> [LeftBehind]
+    {
+        let former = view.state.generations.formerOwners(besides: view.state.slots)
+        return assignments.flatMap { assignment in
+            leftBehind(
+                assignment.slots, of: former.filter { $0.shard != assignment.shard }, in: view)
         }
     }
 

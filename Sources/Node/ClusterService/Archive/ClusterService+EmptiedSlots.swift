@@ -10,6 +10,8 @@ import EmberCluster
 extension ClusterService {
     /// Records that an assignment has just left these slots without their keys.
     func record(emptied slots: SlotSet) async {
+        // Without an archive no leader does this, and the loss could join a dismissed record.
+        await updateEmptiedSlots()
         let loss = EmptiedSlots(id: control.randomNumber(), slots: slots, at: wallMilliseconds())
         // The assignment has succeeded, so an error must not reach the client. The audit takes the
         // slots instead, and keeps trying to commit them.
@@ -20,7 +22,7 @@ extension ClusterService {
     }
 
     /// Removes restored slots and dismissed losses from the state, and adds the losses that only
-    /// the audit has. It runs on the leader, whose next round repeats a failed commit.
+    /// the audit has. The next call repeats a failed commit.
     func updateEmptiedSlots() async {
         let state = view.state
         for var loss in state.unrestoredLosses(at: wallMilliseconds()) {
