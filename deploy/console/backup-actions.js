@@ -238,6 +238,11 @@ const PART_CHOICES = [
   ["skip", "Skip"],
 ];
 
+const CREDENTIAL_CHOICES = [
+  ["", "Disabled, and without tokens"],
+  ["revive", "As they were, even if revoked since"],
+];
+
 const chosenParts = (values, choice = "with") => PARTS.filter((part) => values[part] === choice);
 
 /** The form begins with `moment`. `time` is in Unix milliseconds, for the moment `time`. */
@@ -258,6 +263,7 @@ export const restore = (contents, moment, time) => ({
       }),
     ),
     PARTS.map((name) => field(`Saved ${name}`, select(name, PART_CHOICES))),
+    field("Restored users", select("credentials", CREDENTIAL_CHOICES)),
   ],
   request(values) {
     const [member, , value] = target(values);
@@ -271,6 +277,7 @@ export const restore = (contents, moment, time) => ({
       on_conflict: values.on_conflict,
       with: parts.length > 0 ? parts : undefined,
       skip: skipped.length > 0 ? skipped : undefined,
+      revive_credentials: values.credentials ? true : undefined,
     });
   },
   command: (values) => [
@@ -282,9 +289,13 @@ export const restore = (contents, moment, time) => ({
     ...option("--on-conflict", values.on_conflict !== "refuse" && values.on_conflict),
     ...chosenParts(values).flatMap((part) => ["--with", part]),
     ...chosenParts(values, "skip").flatMap((part) => ["--skip", part]),
+    ...(values.credentials ? ["--revive-credentials"] : []),
   ],
   preview: (plan) => plan.restore && restoreCounts(plan.restore, plan.replaced_keys),
-  isDangerous: (values) => values.on_conflict === "replace" || chosenParts(values).length > 0,
+  isDangerous: (values) =>
+    values.on_conflict === "replace" ||
+    chosenParts(values).length > 0 ||
+    Boolean(values.credentials),
 });
 
 /** The counts of a restore, or of its dry run, as pairs for `facts`. */

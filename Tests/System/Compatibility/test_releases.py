@@ -134,18 +134,18 @@ def test_a_cluster_of_the_first_release_stays_async_until_it_chooses(choice, wit
 
 def test_the_backup_in_a_directory_is_restored(files, expected, empty_node):
     run(product("emberctl"), "backup", "verify", files / "backup")
-    empty_node.emberctl("restore", files / "backup", "--yes")
+    empty_node.emberctl("restore", files / "backup", "--revive-credentials", "--yes")
     check_contents(empty_node, expected["late"])
     assert empty_node.get("/v1/cluster")["durability"] == "sync"
 
 
 def test_the_backup_in_the_archive_is_restored(expected, empty_node):
     empty_node.emberctl("restore", "--from-cluster", expected["cluster_id"],
-                        "--backup", expected["backup_id"], "--yes")
+                        "--backup", expected["backup_id"], "--revive-credentials", "--yes")
     check_contents(empty_node, expected["early"])
 
 
 def test_the_archived_writes_are_replayed(expected, empty_node):
     empty_node.emberctl("restore", "--from-cluster", expected["cluster_id"], "--point", "late",
-                        "--yes")
+                        "--revive-credentials", "--yes")
     check_contents(empty_node, expected["late"])

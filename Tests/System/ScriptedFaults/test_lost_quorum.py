@@ -144,9 +144,9 @@ def test_the_survivors_take_the_archive_from_the_side_that_was_cut_off(tmp_path)
         await_archive(survivors[0])
         with partition(cluster, lost, survivors):
             # The side with most voters fails its shards over, and goes on archiving.
-            for tag in KEYS:
-                wait_until(lambda tag=tag: any(node.takes_write(f"{{{tag}}}stray") for node in lost),
-                           f"the other side serves {tag}", 60)
+            for key in (f"{{{tag}}}stray" for tag in KEYS):
+                wait_until(lambda key=key: any(node.takes_write(key) for node in lost),
+                           f"the other side writes {key}", 60)
             await_archive(lost[0])
             recover(lost, survivors)
             assert write("during", 20) == archived_key_count()

@@ -9,6 +9,7 @@ from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.processes import wait_until
 from Tests.System.Support.servers import with_archive, with_token
 from Tests.System.Support.tools import run
+from Tests.System.Upgrade.application import USER
 
 # In seconds: how far a restore may be from the requested time. A busy node writes timestamps late.
 TIME_TOLERANCE = 2
