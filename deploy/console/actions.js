@@ -17,7 +17,7 @@
 
 import { field, openChange, select } from "./change-dialog.js";
 import { el } from "./dom.js";
-import { shortID, shortOperationID, words } from "./format.js";
+import { plural, shortID, shortOperationID, words } from "./format.js";
 import { live } from "./live.js";
 import { cluster, hasDatabases, isDown } from "./model.js";
 import { hasRole } from "./session.js";
@@ -309,6 +309,25 @@ const CUTOVERS = {
     "confirm, because their later writes would be lost.",
 };
 
+/** Resumes a halted export. Its dry run counts the keys of the target that it would overwrite. */
+function exportResumption({ kind, phase }, action) {
+  if (kind !== "export" || phase !== "halted") return false;
+  const about =
+    "Makes the target equal to this cluster again. What clients have written there is lost.";
+  return {
+    ...action("resume", "Resume", about),
+    preview: ({ export: counts }) =>
+      counts &&
+      el(
+        "p",
+        `${counts.is_estimate ? "About " : ""}${plural(counts.keys_deleted, "key")} of the target `,
+        `would be deleted, and ${plural(counts.keys_replaced, "key")} replaced.`,
+      ),
+    isDangerous: () => true,
+    role: "admin",
+  };
+}
+
 /** The cutover of an import from a server or of an export, once that is possible. */
 function copyCutover({ id, kind, phase, request, import: source }, action) {
   const isOfServer = kind === "export" || request?.import?.source || request?.import?.sentinel;
@@ -349,6 +368,7 @@ export function steering(operation) {
   });
   return [
     copyCutover(operation, action),
+    exportResumption(operation, action),
     migration &&
       migration.options.cutover !== "automatic" &&
       action("cutover", "Cut over", "Switches over to the target as soon as the copy is complete."),

@@ -53,6 +53,10 @@ const ACTIONS = {
     failOver(cluster.shards.get(body.shard_id), null, body.mode),
   "POST /v1/failovers/*/acknowledge": ({ id }) =>
     acknowledge({ id, kind: "failover", failover: {} }),
+  "POST /v1/operations/*/cancel": (request, about) => ({
+    ...verbatim("Cancel operation", request, about, ["operation", "cancel", request.id]),
+    isDangerous: () => true,
+  }),
   "POST /v1/migrations": ({ body }) =>
     moveSlots(
       body.slots.map((slot) => ({ start: slot, end: slot })),

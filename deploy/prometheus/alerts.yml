@@ -361,6 +361,29 @@ groups:
             Lower bytes_per_second with PATCH /v1/operations/ID, or pause the migration until the
             load drops.
 
+      - alert: ExportHalted
+        expr: max by (job) (ember_export_halted) > 0
+        labels: { severity: page }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#exporthalted
+          summary: "The export of {{ $labels.job }} has stopped writing after an outage"
+          action: "Cancel the export if clients have written to its target. Otherwise resume it."
+      - alert: ExportStalled
+        expr: max by (job) (ember_export_stalled) > 0
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#exportstalled
+          summary: "The export of {{ $labels.job }} does not keep its target current"
+          action: "GET /v1/cluster/findings?code=export_stalled names the cause."
+      - alert: ExportFailed
+        expr: max by (job) (ember_export_failed) > 0
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#exportfailed
+          summary: "The export of {{ $labels.job }} has failed"
+          action: "GET /v1/exports shows the error."
+
       # Only a cluster with an archive has this metric. Remove the rule if flushes are routine.
       - alert: KeysFlushed
         expr: >

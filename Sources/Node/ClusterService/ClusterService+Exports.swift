@@ -53,7 +53,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> ChangePlan {
         let state = view.state
         var plan = try Self.plan(.keyExport(request), key, in: view)
-        plan.blockers += Self.obstacles(toExportFrom: state)
+        plan.blockers += Self.blockers(toExportFrom: state)
         guard plan.blockers.isEmpty else { return plan }
         let survey = await imports.survey(
             request, submission.credentials, importRoutes(state), in: state, countsKeys: countsKeys)
@@ -103,7 +103,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> ChangePlan {
         var plan = ChangePlan(revision: view.state.revision)
         if let refusal = request.refusal(in: view.state) { plan.blockers.append(refusal) }
-        plan.blockers += Self.obstacles(toExportFrom: view.state)
+        plan.blockers += Self.blockers(toExportFrom: view.state)
         guard plan.blockers.isEmpty else { return plan }
         let answer = try await ask(.exportSurvey(id, countsKeys: countsKeys), of: request.node)
         guard case .exportSurvey(let survey)? = answer else {
@@ -124,7 +124,7 @@ extension ClusterService {
         }
     }
 
-    private static func obstacles(toExportFrom state: ClusterState) -> [ClusterError] {
+    private static func blockers(toExportFrom state: ClusterState) -> [ClusterError] {
         if let slot = state.slots.unassigned.ranges.first?.start { return [.slotUnassigned(slot)] }
         let shard = state.shards.first {
             state.hasWriteOutage($0) && !state.slots.slots(of: $0.id).isEmpty

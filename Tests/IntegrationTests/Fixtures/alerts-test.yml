@@ -595,3 +595,32 @@ tests:
         eval_time: 65m
         exp_samples:
           - { labels: '{alertname="BackupTooOld"}', value: 1 }
+
+  - name: an export stalls briefly, stalls for long, halts, and fails
+    interval: 1m
+    input_series:
+      - series: 'ember_export_stalled{job="e",instance="a"}'
+        values: '0 1 0 1 1 1 0x6'
+      - series: 'ember_export_halted{job="e",instance="a"}'
+        values: '0x6 1 1 0x3'
+      - series: 'ember_export_failed{job="e",instance="b"}'
+        values: '0x8 1 1 0 0'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="e"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="e"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="ExportStalled"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="e"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="ExportHalted"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="e"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="ExportFailed"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="e"})
+        eval_time: 12m
+        exp_samples: []

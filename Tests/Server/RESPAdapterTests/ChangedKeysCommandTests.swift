@@ -1,4 +1,6 @@
+import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import HostSystem
 import KeyImport
@@ -51,6 +53,20 @@ import Testing
         try await withFeed(.databases()) { _, client in
             let rest = "$0\r\n\r\n*2\r\n:1\r\n:2\r\n"
             try await client.expect("CHANGEDKEYS", "p", is: head + rest + names)
+        }
+    }
+
+    @Test(arguments: [FeatureLevel.seventh, .eighth])
+    func `a primary with a full disk says so, unless 0.8.0 may ask`(level: FeatureLevel)
+        async throws
+    {
+        var fixture = ClusterFixture.alone()
+        fixture.level = level
+        try await withFeed(fixture) { node, client in
+            node.control.published.effects.admit(.stalled)
+            let parts = head.dropFirst(2) + "$6\r\n1-2,99\r\n*0\r\n" + names
+            let reply = level == .eighth ? "*7\(parts):1\r\n" : "*6\(parts)"
+            try await client.expect("CHANGEDKEYS", "p", is: reply)
         }
     }
 

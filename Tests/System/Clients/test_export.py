@@ -471,4 +471,4 @@ def test_the_slots_open_when_the_node_of_a_cutover_dies():
         begin_held_cutover(cluster, job, target)
         cluster.nodes.pop(0).kill()
         wait_until(lambda: survivor.takes_write("a"), "the cluster takes writes", 15)
-        await_failure(cluster, job, "start it again")
+        await_failure(cluster, job, "the target keeps the keys that it has")

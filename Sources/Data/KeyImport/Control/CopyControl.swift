@@ -344,7 +344,7 @@ package final class CopyControl {
             session = ImportSession(
                 to: topology, target, credentials, keyCount: inspection.keyCount)
             session.replaceLibraries(with: state.functions.libraries.map(\.code))
-            if let former = self.session { session.expectOrigins(of: former) }
+            if let former = self.session { session.continueFeeds(of: former) }
             export?.lag.restart(at: time.instant)
         }
         session.write(until: .zero)

@@ -31,8 +31,9 @@ final class BacklogFeed: ChangeFeed {
     private var askedAt: Instant?
     /// Whether that request only asks if the primary serves.
     private var isProbing = false
-    /// The origin that each reply must have; nil for any.
-    var origin: String?
+    private var origin: String?
+    /// Whether the next reply starts a scan of the shard, even if the backlog has the position.
+    private var needsScan = false
     private var position = "-"
     /// Whether a drain waits for a request that has not been sent yet.
     private var needsRequest = false
@@ -49,6 +50,14 @@ final class BacklogFeed: ChangeFeed {
     var isDrained: Bool { isLive && isAtEnd && events.isEmpty }
 
     init(of shard: ShardID) { self.shard = shard }
+
+    /// Starts where the feed of a halted export has ended. The first reply then shows whether the
+    /// shard has lost keys since, which the log may not know.
+    func succeed(_ former: BacklogFeed) {
+        origin = former.origin
+        position = former.position
+        needsScan = true
+    }
 
     // MARK: Requests
 
@@ -142,7 +151,7 @@ final class BacklogFeed: ChangeFeed {
         }
         self.position = position
         isLive = true
-        if state == .isLost { events.append(.began) }
+        if exchange(&needsScan, with: false) || state == .isLost { events.append(.began) }
         var slots = SlotSet()
         for text in ranges.split(separator: ",") {
             guard let range = SlotRange(text) else { throw .protocolBroken }

@@ -26,8 +26,8 @@ struct ExportState {
     var targetsWithoutLibraries: Set<Int> = []
     /// When the target last failed to take a key.
     var refusedAt: Instant?
-    /// The origins that the feeds had before the export was halted.
-    var origins: [ShardID: String] = [:]
+    /// The feeds from before the export was halted, until their shards are followed again.
+    var formerFeeds: [ShardID: BacklogFeed] = [:]
 }
 
 extension ImportSession {
@@ -40,7 +40,9 @@ extension ImportSession {
             guard let number = sources.firstIndex(where: { !$0.isRetired && $0.shard == shard })
             else {
                 addSource(primary.address, of: shard)
-                (sources.last?.feed as? BacklogFeed)?.origin = export?.origins[shard]
+                if let former = export?.formerFeeds.removeValue(forKey: shard) {
+                    (sources.last?.feed as? BacklogFeed)?.succeed(former)
+                }
                 continue
             }
             guard sources[number].address != primary.address else { continue }
@@ -71,10 +73,9 @@ extension ImportSession {
         return times.contains(nil) ? nil : times.compactMap(\.self).min()
     }
 
-    /// Makes this session fail if a shard has restarted empty since the former one. The log may not
-    /// know of that yet.
-    func expectOrigins(of former: ImportSession) {
-        for (shard, feed) in former.backlogFeeds { export?.origins[shard] = feed.origin }
+    /// Makes this session fail if a shard has lost keys since the former one was halted.
+    func continueFeeds(of former: ImportSession) {
+        for (shard, feed) in former.backlogFeeds { export?.formerFeeds[shard] = feed }
     }
 
     /// The databases of this cluster that the target lacks. They must stay empty, so they are

@@ -60,13 +60,13 @@ extension FindingRules {
         ]
     }
 
-    func exportStalled(at node: NodeID, since: Int64, because reason: String) -> Finding? {
+    func exportStalled(at node: NodeID, _ failure: NodeReport.Failure, _ since: Int64) -> Finding? {
         guard let job = state.runningExport, !job.isHalted, let request = job.exportRequest,
             request.node == node
         else { return nil }
         return Finding(
             .exportStalled, of: "operation:\(job.id)", since: since,
-            "export \(job.id) does not keep \(request.target) current: \(reason)",
+            "export \(job.id) does not keep \(request.target) current: \(failure.message)",
             remedy: "remove the cause, or cancel the export if you no longer need it",
             .only(Self.show(job)))
     }

@@ -44,9 +44,7 @@ extension FindingRules {
         if let found = dataSetAside(failure.check, at: node, since: since, evidence) {
             return found
         }
-        if failure.check == Self.exportCheck {
-            return exportStalled(at: node, since: since, because: failure.message)
-        }
+        if failure.check == Self.exportCheck { return exportStalled(at: node, failure, since) }
         let shard = state.nodes[node].flatMap { state.shards[$0.shard] }
         // For a replica, note its primary: both hold the same keys, so a full primary explains a
         // full replica.

@@ -75,8 +75,7 @@ struct Provocation {
         case .specBlocked: cluster.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
         case .stepsAdvised: adviseRelease()
         case .slotsClosed: return (Exchanges.closeSlots(cluster), false)
-        case .exportHalted, .exportStalled, .exportFailed:
-            return (troubleExport(code), code == .exportFailed)
+        case .exportHalted, .exportStalled, .exportFailed: return troubleExport(code)
         case .restoreUnfinished: return (cancelUpload(), false)
         case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
@@ -329,8 +328,8 @@ struct Provocation {
         return "operation:\(Exchanges.job)"
     }
 
-    /// - Returns: The subject of an export that the second node runs.
-    private func troubleExport(_ code: Finding.Code) -> String {
+    /// The second node runs the export.
+    private func troubleExport(_ code: Finding.Code) -> (subject: String, isFixed: Bool) {
         let id = Exchanges.job
         let request = ExportRequest(toHost: "10.0.0.5", port: 6_379, by: nodes[1], boot: 3)
         let created = StubCluster.created
@@ -342,7 +341,7 @@ struct Provocation {
         case .exportStalled: fail(["export"], for: 1_000)
         default: cluster.apply(.endJob(id, .failed(.notReady("its node is down")), at: created))
         }
-        return "operation:\(id)"
+        return ("operation:\(id)", code == .exportFailed)
     }
 
     /// - Returns: The subject of the slot.

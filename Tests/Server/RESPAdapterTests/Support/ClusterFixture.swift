@@ -36,6 +36,7 @@ struct ClusterFixture {
     var parameters: [String: String] = [:]
     var keyspace = KeyspaceKind.slots
     var leaseLength: Duration?
+    var level = FeatureLevel.oldest
     /// Revision at which the first node became a primary; nil is 11.
     var primarySince: Revision?
 
@@ -98,6 +99,7 @@ struct ClusterFixture {
         state.settings.parameters = parameters
         state.settings.keyspace = keyspace
         if let leaseLength { state.settings.leaseLength = leaseLength }
+        if level > state.featureLevel { _ = state.apply(.raiseLevel(level, seen: 4), at: revision) }
         return state
     }
 
