@@ -81,6 +81,15 @@ import Testing
         #expect(try events(feed, published + Self.message) == [.changed([Self.key])])
     }
 
+    @Test(arguments: [9, 90])
+    func `a loss of most keys during a gap restarts the copy`(left: Int) throws {
+        let feed = try tracking("db0:keys=100")
+        feed.disconnect()
+        _ = feed.greeting(nil, at: .zero)
+        let found = try events(feed, "%0|+OK|+OK|" + Self.info("db0:keys=\(left)"))
+        #expect(found == [left < 10 ? .changedAll("the source has lost most of its keys") : .began])
+    }
+
     @Test func `a key is named in every database that has had keys`() throws {
         let feed = try tracking(databaseCount: 3, "db0:keys=1")
         _ = feed.drain(to: nil, at: .zero)

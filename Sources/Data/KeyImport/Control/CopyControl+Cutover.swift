@@ -169,6 +169,8 @@ extension CopyControl {
         guard waited < Self.catchUpLimit else {
             let advice =
                 "slow down the clients that change many keys or large values, and try again"
+                + (record.abilities?.feed == .tracking
+                    ? ", or import with the feed 'replication'" : "")
             let trouble = hasFreshLog ? session.progress.trouble : "there is no quorum"
             return abandon(
                 """

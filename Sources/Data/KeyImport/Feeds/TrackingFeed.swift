@@ -30,6 +30,8 @@ final class TrackingFeed: ChangeFeed {
     private var infoDueAt = Instant.zero
     /// The first report on the latest connection.
     private var server: SourceReport?
+    /// By the latest report.
+    private var keyCount = 0
     /// The numbers of the databases that have had keys, on either side.
     private var usedDatabases: [Int] = []
     private var libraries: [UInt8]?
@@ -175,6 +177,11 @@ final class TrackingFeed: ChangeFeed {
         if let server, !isLive, server.runID != report.runID || report.runID.isEmpty {
             return events.append(.changedAll("the source has restarted or failed over"))
         }
+        // The feed may have missed a flush. A copy that starts over does not spread such a loss.
+        if !isLive, [report].haveLostKeys(of: keyCount, age: 0, databaseCount: databaseCount) {
+            return events.append(.changedAll("the source has lost most of its keys"))
+        }
+        keyCount = report.keyCount(for: databaseCount)
         if let server, isLive, server.swapCount != report.swapCount {
             return events.append(.changedAll("the databases of the source were swapped"))
         }
@@ -186,7 +193,7 @@ final class TrackingFeed: ChangeFeed {
             }
         }
         guard !isLive else { return }
-        if server == nil { events.append(.keyCount(report.keyCount(for: databaseCount))) }
+        if server == nil { events.append(.keyCount(keyCount)) }
         server = report
         isLive = true
         events.append(.began)
