@@ -107,7 +107,8 @@ extension CopyControl {
         if case .halted(let halt) = stage {
             // Once the log has the reason, every node shows it.
             progress.stall = halt.isRecorded ? nil : halt.reason
-            progress.trouble = job?.blockers.isEmpty == false ? nil : progress.stall
+            let isLogged = job?.blockers.first?.reason == ClusterError.notReady(halt.reason)
+            progress.trouble = isLogged ? nil : progress.stall
         } else if case .copying = stage, let session {
             progress.stall = export.lag.stall(of: session, at: time.instant)
         }
