@@ -30,10 +30,8 @@ struct RefusalDetector: ObjectStore {
 
     private var servesManifests: Bool {
         get async {
-            guard let name = try? await store.list(names.manifests, after: nil).last else {
-                return false
-            }
-            return (try? await store.read(name, from: 0, count: 1)) != nil
+            guard let number = try? await store.lastManifest(among: names) else { return false }
+            return (try? await store.read(names.manifest(number), from: 0, count: 1)) != nil
         }
     }
 
@@ -43,7 +41,13 @@ struct RefusalDetector: ObjectStore {
         try await store.objects(in: folder, after: last)
     }
 
-    func folders() async throws(ArchiveError) -> [String] { try await store.folders() }
+    func folders(in folder: String, after last: String?) async throws(ArchiveError) -> [String] {
+        try await store.folders(in: folder, after: last)
+    }
+
+    func presence(of name: String) async throws(ArchiveError) -> ObjectPresence {
+        try await store.presence(of: name)
+    }
 
     // MARK: A reader changes nothing
 

@@ -28,6 +28,8 @@ package final class Scrubber {
 
     /// In segments. An idle shard writes about a thousand in a week.
     private static let sharedListingLength = 8_192
+    /// The backups of this many milliseconds, which are 31 days, share a listing.
+    private static let sharedListingTime = 31 * 86_400_000.0
     /// A search through more bytes takes minutes, so the run counts as damaged meanwhile.
     private static let quickSearchByteLimit = 1 << 30
 
@@ -114,7 +116,10 @@ package final class Scrubber {
     private func checkStates(
         of catalog: Catalog, sampling isDue: Selection
     ) async throws(ArchiveError) {
-        let sizes = catalog.states.isEmpty ? [:] : try await sizes(in: names.states)
+        var sizes: [String: Int] = [:]
+        if let first = catalog.states.map(names.state).min() {
+            sizes = try await self.sizes(in: names.states, after: String(first.dropLast()))
+        }
         stateSizes = stateSizes.filter { sizes[$0.key] == $0.value }
         for state in catalog.states {
             let name = names.state(state)
@@ -131,7 +136,7 @@ package final class Scrubber {
     private func checkBackups(
         of catalog: Catalog, sampling isDue: Selection
     ) async throws(ArchiveError) {
-        let sizes = catalog.backups.isEmpty ? [:] : try await sizes(in: names.backups)
+        let sizes = try await sizesOfBackups(in: catalog)
         for backup in catalog.backups {
             let damage = try await damage(known: backup.damage) {
                 () throws(ArchiveError) in
@@ -161,14 +166,27 @@ package final class Scrubber {
         if isDue(name) { samples.append(.whole(StoredObject(name, byteCount: confirmedSize))) }
     }
 
-    private func sizes(in folder: String) async throws(ArchiveError) -> [String: Int] {
+    /// Recent backups share one listing. An older one has its own, because the delete markers of
+    /// all backups that have expired since would lie in between.
+    private func sizesOfBackups(in catalog: Catalog) async throws(ArchiveError) -> [String: Int] {
+        guard let newest = catalog.backups.map(\.startedAt).max() else { return [:] }
+        let recent = catalog.backups.filter {
+            Double(newest) - Double($0.startedAt) <= Self.sharedListingTime
+        }
+        let first = recent.map { catalog.folder(of: $0).path }.min() ?? names.backups
+        var sizes = try await self.sizes(in: names.backups, after: String(first.dropLast()))
+        for folder in catalog.backups.map({ catalog.folder(of: $0).path }) where folder < first {
+            sizes.merge(try await self.sizes(in: folder, after: nil)) { $1 }
+        }
+        return sizes
+    }
+
+    private func sizes(
+        in folder: String, after last: String?
+    ) async throws(ArchiveError) -> [String: Int] {
         var sizes: [String: Int] = [:]
-        var cursor: String?
-        while case let page = try await location.store.objects(in: folder, after: cursor),
-            !page.isEmpty
-        {
+        try await location.store.forEachPage(of: folder, after: last) { page in
             for object in page { sizes[object.name] = object.byteCount }
-            cursor = page.last?.name
         }
         return sizes
     }
@@ -199,7 +217,7 @@ package final class Scrubber {
 
     /// An unmounted directory lacks all objects. That is an outage, and not damage.
     private func requireManifests() async throws(ArchiveError) {
-        guard try await location.store.list(names.manifests, after: nil).isEmpty else { return }
+        guard try await location.store.lastManifest(among: names) == nil else { return }
         throw .unavailable(
             "the archive location contains no manifests; check that its volume is mounted")
     }

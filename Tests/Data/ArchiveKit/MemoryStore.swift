@@ -7,6 +7,7 @@ package final class MemoryStore: ObjectStore {
     package struct Call: Hashable, Sendable {
         package enum Kind: Hashable, Sendable {
             case read, create, beginUpload, appendPart, finishUpload, abortUpload, remove, list
+            case presence
         }
 
         package let kind: Kind
@@ -23,6 +24,9 @@ package final class MemoryStore: ObjectStore {
 
     private struct State {
         var objects: [String: [UInt8]] = [:]
+        /// The names that were ever removed; nil without versioning.
+        var markers: Set<String>?
+        var markersPassedMax = 0
         var calls: [Call] = []
         var partSizes: [String: [Int]] = [:]
         var fault: @Sendable (Call) -> Fault? = { _ in nil }
@@ -55,8 +59,13 @@ package final class MemoryStore: ObjectStore {
     private let state = Mutex(State())
     private let pageSize: Int
 
-    /// - Parameter pageSize: Names in one reply of a listing.
-    package init(pageSize: Int = 7) { self.pageSize = pageSize }
+    /// - Parameters:
+    ///   - pageSize: Names in one reply of a listing.
+    ///   - isVersioned: Whether a removal leaves a delete marker.
+    package init(pageSize: Int = 7, isVersioned: Bool = false) {
+        self.pageSize = pageSize
+        if isVersioned { state.withLock { $0.markers = [] } }
+    }
 
     /// This store with a ``PlainCodec``.
     package func location(key: UInt64 = 0, sizes: ObjectSizes = ObjectSizes()) -> ArchiveLocation {
@@ -75,6 +84,11 @@ package final class MemoryStore: ObjectStore {
     package var names: [String] { state.withLock { $0.objects.keys.sorted() } }
     /// All calls so far, also those that failed.
     package var calls: [Call] { state.withLock { $0.calls } }
+
+    /// The most delete markers that one listing has passed since the last call.
+    package func takeMarkersPassed() -> Int {
+        state.withLock { exchange(&$0.markersPassedMax, with: 0) }
+    }
 
     package func count(of kind: Call.Kind) -> Int { calls.count { $0.kind == kind } }
 
@@ -120,7 +134,19 @@ package final class MemoryStore: ObjectStore {
     }
 
     package func remove(_ names: [String]) throws(ArchiveError) {
-        for name in names { try perform(.remove, name) { $0.objects[name] = nil } }
+        for name in names {
+            try perform(.remove, name) {
+                $0.objects[name] = nil
+                $0.markers?.insert(name)
+            }
+        }
+    }
+
+    package func presence(of name: String) throws(ArchiveError) -> ObjectPresence {
+        try perform(.presence, name) { state -> ObjectPresence in
+            if state.objects[name] != nil { return .present }
+            return state.markers?.contains(name) == true ? .deleted : .absent
+        }
     }
 
     package func objects(
@@ -128,13 +154,21 @@ package final class MemoryStore: ObjectStore {
     ) throws(ArchiveError) -> [StoredObject] {
         try perform(.list, folder) { _ in }
         let page = names.filter { $0.hasPrefix(folder) && $0 > last ?? "" }.prefix(pageSize)
+        let end = page.count == pageSize ? page.last : nil
+        state.withLock { state in
+            let passed = state.markers?.count { name in
+                name.hasPrefix(folder) && name > last ?? "" && name <= end ?? name
+            }
+            state.markersPassedMax = max(state.markersPassedMax, passed ?? 0)
+        }
         return page.map { StoredObject($0, byteCount: self[$0]?.count ?? 0) }
     }
 
-    package func folders() throws(ArchiveError) -> [String] {
-        try perform(.list, "") { _ in }
-        let nested = names.filter { $0.contains("/") }
-        return Set(nested.map { String($0.prefix { $0 != "/" }) }).sorted()
+    package func folders(in folder: String, after last: String?) throws(ArchiveError) -> [String] {
+        try perform(.list, folder) { _ in }
+        let paths = names.filter { $0.hasPrefix(folder) }.map { $0.dropFirst(folder.count) }
+        let words = paths.filter { $0.contains("/") }.map { String($0.prefix { $0 != "/" }) }
+        return Set(words).filter { folder + $0 > last ?? "" }.sorted()
     }
 
     private func perform<Value: Sendable>(

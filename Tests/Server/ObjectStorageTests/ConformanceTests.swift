@@ -54,6 +54,11 @@ import Testing
             #expect(try await store.all("none/") == [])
             for name in ["c/1", "d/1", "e/1"] { try await store.create(name, [0]) }
             #expect(try await store.folders() == ["a", "ab", "c", "d", "e"])
+            #expect(try await store.folders(in: "a/", after: nil) == ["1", "2", "5"])
+            #expect(try await store.folders(in: "a/", after: "a/10") == ["2", "5"])
+            #expect(try await store.folders(in: "none/", after: nil) == [])
+            #expect(try await store.presence(of: "a/3") == .present)
+            #expect(try await store.presence(of: "none/3") == .absent)
         }
     }
 

@@ -24,7 +24,7 @@ import Testing
         #expect(request.target == "/bucket/prefix/a/b")
         #expect(request.headers["x-amz-content-sha256"]?.hasPrefix("ba7816bf8f01cfea") == true)
         #expect(request.headers["authorization"]?.contains("/us-east-1/s3/aws4_request") == true)
-        #expect(server.requests.map(\.connection) == [1, 1, 1, 1])
+        #expect(server.requests.map(\.connection) == [1, 1, 1])
     }
 
     @Test func `a request that names a KMS key has the signature that botocore computes`() throws {
@@ -120,6 +120,18 @@ import Testing
         }
     }
 
+    @Test func `a delete marker is told from a name that never existed`() async throws {
+        let server = try FakeServer { request, _ in
+            if request.target.hasSuffix("/live") { return .http(206, "x") }
+            let marker = request.target.hasSuffix("/gone") ? ["x-amz-delete-marker": "true"] : [:]
+            return .http(404, "<Error><Code>NoSuchKey</Code></Error>", headers: marker)
+        }
+        let store = try server.store()
+        #expect(try await store.presence(of: "live") == .present)
+        #expect(try await store.presence(of: "gone") == .deleted)
+        #expect(try await store.presence(of: "never") == .absent)
+    }
+
     @Test func `a server that ignores the condition gets no object`() async throws {
         let server = try FakeServer { _, _ in .http(200) }
         let store = try server.store()
@@ -127,7 +139,7 @@ import Testing
             let text = try await unavailability { try await store.create("a", [1]) }
             #expect(text.contains("ignores If-None-Match"))
         }
-        #expect(server.requests.map(\.method) == ["PUT", "PUT", "DELETE"])
+        #expect(server.requests.map(\.method) == ["PUT", "PUT"])
         #expect(server.requests.allSatisfy { $0.target.contains("/probe-") })
     }
 

@@ -293,18 +293,6 @@ package struct Catalog: Hashable, Sendable {
 }
 
 extension ArchiveLocation {
-    /// The number of the cluster's last manifest; nil if it has none.
-    package func lastManifest(of cluster: ClusterID) async throws(ArchiveError) -> UInt64? {
-        let names = ArchiveNames(of: cluster)
-        var last: UInt64?
-        var cursor: String?
-        while case let page = try await store.list(names.manifests, after: cursor), !page.isEmpty {
-            for case .manifest(let number)? in page.map(names.kind) { last = number }
-            cursor = page.last
-        }
-        return last
-    }
-
     /// Reads one manifest.
     package func catalog(
         of cluster: ClusterID, number: UInt64
@@ -342,12 +330,13 @@ extension ArchiveLocation {
     /// be deleted as garbage.
     package func relistBackups(in catalog: inout Catalog) async throws(ArchiveError) {
         let names = catalog.names
-        var cursor: String?
-        while case let page = try await store.list(names.backups, after: cursor),
-            !page.isEmpty
-        {
-            cursor = page.last
-            for name in page {
+        let plan = SweepPlan(from: try await lastSweep(before: catalog), to: catalog)
+        for area in plan.backupAreas {
+            var found: [String] = []
+            try await store.forEachPage(of: area.folder, after: area.cursor) {
+                found += $0.map(\.name)
+            }
+            for name in found {
                 guard case .backup(let manifest, let id)? = names.kind(of: name),
                     case let folder = names.backup(id, after: manifest), name == folder.index,
                     catalog.backup(id) == nil

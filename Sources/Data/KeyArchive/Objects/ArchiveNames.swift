@@ -7,6 +7,8 @@
 //     CLUSTER/segments/SHARD/MANIFEST-RUN/GROUP/RUN-NUMBER
 //     CLUSTER/segments/SHARD/MANIFEST-RUN/GROUP/RUN-NUMBER-COUNT    merged, up to that number
 //     CLUSTER/probes/MANIFEST-RANDOM                      shows that all nodes share the location
+//     CLUSTER/sweeps/NUMBER                               the catalog of the last sweep
+//     CLUSTER/0-index/...                                 see Signpost.swift
 //
 // MANIFEST is the last manifest that the writer knew of. From it, garbage collection can judge
 // whether an unlisted object may still be listed later.
@@ -22,10 +24,11 @@ package struct ArchiveNames: Sendable {
         case backup(after: UInt64, JobID)
         case segments(ShardID, after: UInt64, run: UInt64, Range<Int>)
         case probe(after: UInt64)
+        case signpost(Signpost)
     }
 
     /// The number of segments in one folder. It is limited because a directory is listed as a
-    /// whole.
+    /// whole, and because a listing passes the delete marker of each segment that was merged.
     private static let groupSize = 4_096
 
     /// The cluster's top folder. It ends with `/`, as all folders here do.
@@ -36,8 +39,17 @@ package struct ArchiveNames: Sendable {
     package var manifests: String { folder + "manifests/" }
     package var states: String { folder + "states/" }
     package var backups: String { folder + "backups/" }
+    package var sweeps: String { folder + "sweeps/" }
+    var probes: String { folder + "probes/" }
 
     package func manifest(_ number: UInt64) -> String { manifests + number.hexadecimal }
+
+    func sweep(_ manifest: UInt64) -> String { sweeps + manifest.hexadecimal }
+
+    /// Nil unless the name is that of a sweep's record.
+    func sweepNumber(of name: String) -> UInt64? {
+        name.hasPrefix(sweeps) ? UInt64(hexadecimal: name.dropFirst(sweeps.count)) : nil
+    }
 
     package func state(_ state: ListedState) -> String {
         "\(states)\(state.manifest.hexadecimal)-\(state.id.hexadecimal)"
@@ -47,13 +59,29 @@ package struct ArchiveNames: Sendable {
         BackupFolder("\(backups)\(manifest.hexadecimal)-\(id)/")
     }
 
+    /// The folder with a shard's runs.
+    func segments(of shard: ShardID) -> String { "\(folder)segments/\(shard)/" }
+
     package func folder(of run: StreamRun) -> String {
-        "\(folder)segments/\(run.history.shard)/\(run.manifest.hexadecimal)-\(run.id.hexadecimal)/"
+        "\(segments(of: run.history.shard))\(run.manifest.hexadecimal)-\(run.id.hexadecimal)/"
+    }
+
+    func folder(ofGroup group: Int, in run: StreamRun) -> String {
+        "\(folder(of: run))\(UInt64(group).hexadecimal)/"
+    }
+
+    /// The numbers of the groups that have these segments. The range must not be empty.
+    static func groups(with segments: Range<Int>) -> ClosedRange<Int> {
+        segments.lowerBound / groupSize...(segments.upperBound - 1) / groupSize
+    }
+
+    /// The numbers of a group's segments.
+    static func segments(inGroup group: Int) -> Range<Int> {
+        group * groupSize..<(group + 1) * groupSize
     }
 
     package func segment(_ number: Int, of run: StreamRun) -> String {
-        let group = UInt64(number / Self.groupSize).hexadecimal
-        return "\(folder(of: run))\(group)/\(Self.word(number, of: run))"
+        folder(ofGroup: number / Self.groupSize, in: run) + Self.word(number, of: run)
     }
 
     /// Returns the name of the object that holds exactly these segments, which is a merged object
@@ -84,7 +112,7 @@ package struct ArchiveNames: Sendable {
     }
 
     package func probe(_ id: UInt64, after manifest: UInt64) -> String {
-        "\(folder)probes/\(manifest.hexadecimal)-\(id.hexadecimal)"
+        "\(probes)\(manifest.hexadecimal)-\(id.hexadecimal)"
     }
 
     /// Returns the manifest folder that a node must find in the archive before it writes this
@@ -100,11 +128,12 @@ package struct ArchiveNames: Sendable {
         case .segments: return names.manifests
         case .backup(let manifest, let id):
             return name == names.backup(id, after: manifest).index ? nil : names.manifests
-        case .manifest, .state, .probe, nil: return nil
+        case .manifest, .state, .probe, .signpost, nil: return nil
         }
     }
 
-    /// Parses the name of an object; nil for a name that this release does not write.
+    /// Parses the name of an object; nil for the record of a sweep, and for a name that this
+    /// release does not write.
     func kind(of name: String) -> Kind? {
         guard name.hasPrefix(folder) else { return nil }
         let words = name.dropFirst(folder.count).split(separator: "/")
@@ -114,6 +143,7 @@ package struct ArchiveNames: Sendable {
                 ($0, words[index].dropFirst(17))
             }
         }
+        if name.hasPrefix(signposts) { return signpost(named: name).map(Kind.signpost) }
         switch (words.first, words.count) {
         case ("manifests", 2):
             return pair(1).flatMap { $0.rest.isEmpty ? .manifest($0.first) : nil }

@@ -15,6 +15,9 @@ package protocol ObjectStore: Sendable {
     /// - Throws: ``ArchiveError/missing(_:)``.
     func read(_ name: String, from offset: Int, count: Int) async throws(ArchiveError) -> [UInt8]
 
+    /// Whether an object exists, or has left a delete marker.
+    func presence(of name: String) async throws(ArchiveError) -> ObjectPresence
+
     /// Makes an object, and returns when it is durable.
     ///
     /// - Throws: ``ArchiveError/exists(_:)`` if there is one of that name. It stays as it is.
@@ -29,16 +32,50 @@ package protocol ObjectStore: Sendable {
 
     /// The next objects below a folder, at any depth, sorted by name. Empty after the last one.
     ///
+    /// A bucket with versioning passes the delete markers after `last` until the page is full or
+    /// the folder ends, and some servers read each directory whole. So a caller must choose a
+    /// folder and a start that leave out the objects which were deleted long ago.
+    ///
     /// - Parameter folder: Ends with `/`. The names begin with it.
     func objects(
         in folder: String, after last: String?
     ) async throws(ArchiveError) -> [StoredObject]
 
-    /// The folders at the top of the location, ascending and without `/`.
-    func folders() async throws(ArchiveError) -> [String]
+    /// The folders directly within a folder, ascending, and each as one word without `/`. Some
+    /// servers include folders that have only delete markers.
+    ///
+    /// - Parameters:
+    ///   - folder: Ends with `/`, or is empty for the top of the location.
+    ///   - last: Leaves out the folders whose paths sort before this name.
+    func folders(in folder: String, after last: String?) async throws(ArchiveError) -> [String]
+}
+
+/// What a location knows about the name of an object.
+package enum ObjectPresence: Hashable, Sendable {
+    case present
+    /// The object was deleted, and the bucket keeps a delete marker, because it has versioning.
+    case deleted
+    /// The object never existed, or was deleted without a trace.
+    case absent
 }
 
 extension ObjectStore {
+    /// The folders at the top of the location, ascending and without `/`.
+    package func folders() async throws(ArchiveError) -> [String] {
+        try await folders(in: "", after: nil)
+    }
+
+    /// Calls `body` with each page of ``objects(in:after:)``.
+    package func forEachPage(
+        of folder: String, after last: String?, _ body: ([StoredObject]) -> Void
+    ) async throws(ArchiveError) {
+        var cursor = last
+        while case let page = try await objects(in: folder, after: cursor), !page.isEmpty {
+            body(page)
+            cursor = page.last?.name
+        }
+    }
+
     /// Returns the next page of object names below a folder, as ``objects(in:after:)`` lists them.
     package func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String]
     {
@@ -94,7 +131,7 @@ package struct ObjectSizes: Sendable {
     /// The usual size of one read request. Lower: more requests.
     package var readByteCount = 2 << 20
     /// The numbers of segments that are merged into one object, level by level. Each number is a
-    /// multiple of the one before it.
+    /// multiple of the one before it, and divides 4,096, so that no block lies in two folders.
     package var mergeCounts = [32, 256, 2_048]
     /// The largest merged object. It is limited because a merged object is written and read in one
     /// request.

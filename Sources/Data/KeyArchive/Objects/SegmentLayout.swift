@@ -2,7 +2,7 @@
 // and the leader later merges neighbours. A merged object has, for each segment, its length as four
 // little-endian bytes and then its stored bytes, unchanged.
 //
-// Manifests do not say what was merged. Readers learn it by listing the run's folder.
+// Manifests do not say what was merged. Readers learn it by listing the run's folders.
 
 import EmberCluster
 
@@ -81,12 +81,30 @@ extension ArchiveLocation {
     package func layout(
         of segments: Range<Int>, in run: StreamRun, _ names: ArchiveNames
     ) async throws(ArchiveError) -> SegmentLayout {
-        guard let first = segments.first else { return SegmentLayout() }
+        guard !segments.isEmpty else { return SegmentLayout() }
         var found: [SegmentObject] = []
-        var cursor = first == 0 ? nil : names.segment(first - 1, of: run)
-        while case let page = try await store.objects(in: names.folder(of: run), after: cursor),
-            !page.isEmpty
-        {
+        var emptyCount = 0
+        // List each group by itself, so that no request passes more than one group's delete markers.
+        for group in ArchiveNames.groups(with: segments) {
+            let own = ArchiveNames.segments(inGroup: group).clamped(to: segments)
+            let objects = try await objects(with: own, inGroup: group, of: run, names)
+            found += objects
+            // No replay gets past a hole, and a forged manifest may name billions of segments. A
+            // few empty groups are tolerated, because the scrubber also lists dropped segments.
+            emptyCount = objects.isEmpty ? emptyCount + 1 : 0
+            if emptyCount == 4 { break }
+        }
+        return SegmentLayout(found)
+    }
+
+    private func objects(
+        with segments: Range<Int>, inGroup group: Int, of run: StreamRun, _ names: ArchiveNames
+    ) async throws(ArchiveError) -> [SegmentObject] {
+        let folder = names.folder(ofGroup: group, in: run)
+        let isWhole = segments.lowerBound == ArchiveNames.segments(inGroup: group).lowerBound
+        var cursor = isWhole ? nil : names.segment(segments.lowerBound - 1, of: run)
+        var found: [SegmentObject] = []
+        while case let page = try await store.objects(in: folder, after: cursor), !page.isEmpty {
             cursor = page.last?.name
             for stored in page {
                 guard case .segments(_, _, _, let numbers)? = names.kind(of: stored.name),
@@ -98,6 +116,6 @@ extension ArchiveLocation {
             let hasReachedEnd = (found.last?.segments.upperBound ?? 0) >= segments.upperBound
             if hasReachedEnd, SegmentLayout(found).covers(segments) { break }
         }
-        return SegmentLayout(found)
+        return found
     }
 }

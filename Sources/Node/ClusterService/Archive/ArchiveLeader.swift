@@ -18,6 +18,8 @@ private struct ManifestWriter {
     /// The catalog for which garbage was last deleted. While the archive refuses writes, its
     /// catalog is reread in each round, and this avoids deleting garbage again each time.
     var swept: Catalog?
+    /// A manifest for which this writer has stored the signposts.
+    var signposted: UInt64?
     /// When the archive's current problem began; nil if there is none.
     var troubleSince: Instant?
     /// When the catalog's time was last advanced.
@@ -125,6 +127,7 @@ struct ArchiveLeader {
             writer.number = number
             writer.catalog = nil
             writer.swept = nil
+            writer.signposted = nil
             writer.writtenAt = service.now()
             var maintenance = ArchiveMaintenance(writer: number)
             // Have the scrubber (the background integrity check) reread an object that the Raft log
@@ -290,6 +293,7 @@ struct ArchiveLeader {
         if last.number > 0, !writer.isAdopted {
             _ = try await location.store.read(last.names.manifest(last.number), from: 0, count: 1)
         }
+        writer.signposted = try await location.writeSignposts(to: next, after: writer.signposted)
         try await location.write(next)
         writer.writtenAt = writer.passedAt
         try await record(next, in: archive, as: writer)

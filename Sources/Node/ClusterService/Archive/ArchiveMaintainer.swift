@@ -21,7 +21,7 @@ struct ArchiveMaintainer {
     private static let scrubDelay = 15
 
     func run() async {
-        async let sweeps: Void = sweep()
+        async let sweeps: Void = asWriter { await sweep(as: $0) }
         async let merges: Void = asWriter { await mergeSegments(as: $0) }
         await asWriter { await scrub(as: $0) }
         _ = await (sweeps, merges)
@@ -46,11 +46,6 @@ struct ArchiveMaintainer {
             catalog.cluster == view.state.id, catalog.number >= log.summary.manifest
         else { return nil }
         return catalog.applyingRemovals(of: view.state)
-    }
-
-    private var isPresentWriter: Bool {
-        guard let writer = archive.state.withLock({ $0.maintenance.writer }) else { return false }
-        return catalog(maintainedBy: writer) != nil
     }
 
     /// Answers ``ArchiveQuestion/damage``: returns the catalog with the results of this leader's
@@ -120,45 +115,30 @@ struct ArchiveMaintainer {
     /// Only the leader that currently writes the manifests may do that. A reset of the archive
     /// lists deleted backups again if their objects still exist, and a former leader would delete
     /// them as garbage according to its old catalog.
-    private func sweep() async {
-        while service.isRunning {
+    private func sweep(as writer: UInt64) async {
+        let names = ArchiveNames(of: service.view.state.id)
+        let mayDelete = { archive.mayDelete && catalog(maintainedBy: writer) != nil }
+        let sweeper = Sweeper(at: archive.location, names, while: mayDelete)
+        while isWriter(writer) {
+            if mayDelete(), let folder = archive.state.withLock({ $0.sweep.take() }) {
+                let isDone = await attempt(.sweeping) { () throws(ArchiveError) in
+                    try await sweep(folder == names.manifests ? .manifests : .everything, with: sweeper)
+                    return []
+                }
+                if !isDone || !mayDelete() { archive.state.withLock { $0.requestSweep(of: folder) } }
+            }
             await service.control.sleep(for: archive.settings.interval)
-            guard archive.mayDelete, isPresentWriter,
-                let folder = archive.state.withLock({ $0.sweep.take() })
-            else {
-                continue
-            }
-            let isDone = await attempt(.sweeping) { () throws(ArchiveError) in
-                try await sweep(folder)
-                return []
-            }
-            if !isDone { archive.state.withLock { $0.requestSweep(of: folder) } }
         }
     }
 
-    private func sweep(_ folder: String) async throws(ArchiveError) {
-        let writer = archive.state.withLock { $0.maintenance.writer }
-        var cursor: String?
-        while service.isRunning,
-            case let page = try await archive.location.store.list(folder, after: cursor),
-            !page.isEmpty, var catalog = archive.state.withLock({ $0.catalog })
-        {
-            // A full location accepts no manifest until something is deleted, so also apply the
-            // removals that are only in the log.
-            let state = service.view.state
-            if state.archive.isUnavailable { catalog = catalog.applyingRemovals(of: state) }
-            guard catalog.violation == nil else { return }
-            let garbage = page.filter(catalog.isGarbage)
-            cursor = page.last
-            guard !garbage.isEmpty else { continue }
-            // Check that the archive still has this manifest. If somebody has replaced the archive
-            // with an older copy, all of that copy would appear to be garbage.
-            guard try await archive.location.has(catalog) else { return }
-            guard let writer, self.catalog(maintainedBy: writer) != nil else {
-                return archive.state.withLock { $0.requestSweep(of: folder) }
-            }
-            try await archive.location.store.remove(garbage)
-        }
+    private func sweep(_ scope: Sweeper.Scope, with sweeper: Sweeper) async throws(ArchiveError) {
+        guard var catalog = archive.state.withLock({ $0.catalog }) else { return }
+        // A full location accepts no manifest until something is deleted, so also apply the
+        // removals that are only in the log.
+        let state = service.view.state
+        if state.archive.isUnavailable { catalog = catalog.applyingRemovals(of: state) }
+        try await sweeper.sweep(
+            scope, by: catalog, at: state.featureLevel, isWritable: !state.archive.isUnavailable)
     }
 
     private func mergeSegments(as writer: UInt64) async {

@@ -95,10 +95,27 @@ package struct DirectoryStore: ObjectStore {
         }
     }
 
-    package func folders() async throws(ArchiveError) -> [String] {
-        try await perform("list the folders") { root throws(FileError) in
-            try root.entries().filter(\.isFolder).map(\.name).filter(ObjectName.isWord).sorted()
+    package func folders(
+        in folder: String, after last: String?
+    ) async throws(ArchiveError) -> [String] {
+        if !folder.isEmpty { try ObjectName.check(folder: folder) }
+        let words = folder.split(separator: "/").map(String.init)
+        let names: [String]? = try await perform("list the folders") { root throws(FileError) in
+            try Self.unlessAbsent { () throws(FileError) in
+                try root.folder(words).entries().filter(\.isFolder).map(\.name)
+            }
         }
+        return (names ?? []).filter { ObjectName.isWord($0) && folder + $0 > last ?? "" }.sorted()
+    }
+
+    package func presence(of name: String) async throws(ArchiveError) -> ObjectPresence {
+        let (folders, file) = try Self.split(name)
+        let exists: Bool? = try await perform("read \(name)") { root throws(FileError) in
+            try Self.unlessAbsent { () throws(FileError) in
+                try root.folder(folders).status(of: file) != nil
+            }
+        }
+        return exists == true ? .present : .absent
     }
 
     /// Adds objects until the page is full, and removes the old temporary files that it meets.

@@ -30,11 +30,18 @@ package final class S3Store: ObjectStore {
 
     /// So many objects are removed at once. Servers differ in what `DeleteObjects` demands.
     private static let removalWidth = 4
+    /// The object with which conditional writes are tested. It stays, because each deletion would
+    /// add a delete marker to the listing of the clusters.
+    private static let probeName = "probe-conditional-writes"
+    /// A listing of folders may take so many times ``Settings/stallTime``. In an archive of release
+    /// 0.8.0, it can pass many delete markers before it finds the first object of a folder.
+    private static let listingTimeFactor = 3
     /// A server that ignores conditions is not asked again for so long.
     private static let conditionBackoff = Duration.seconds(60)
 
     private let client: S3Client
     private let pageSize: Int
+    private let listingExtraTime: Duration
     private let encryptionHeaders: [String: String]
     /// Whether the server obeys `If-None-Match`, and when that was found; nil before.
     private let conditions = Mutex<(areObeyed: Bool, at: Instant)?>(nil)
@@ -50,6 +57,7 @@ package final class S3Store: ObjectStore {
             try BucketAddress(url, options: options),
             environment: AWSEnvironment(options.environment), settings: settings)
         pageSize = settings.pageSize
+        listingExtraTime = settings.stallTime * (Self.listingTimeFactor - 1)
         encryptionHeaders = try options.encryptionHeaders()
     }
 
@@ -70,6 +78,17 @@ package final class S3Store: ObjectStore {
         if reply.status != 206 { reply.body.removeFirst(min(offset, reply.body.count)) }
         reply.body.removeLast(max(0, reply.body.count - count))
         return reply.body
+    }
+
+    package func presence(of name: String) async throws(ArchiveError) -> ObjectPresence {
+        // The reply to `HEAD` has no error code, so it would hide a missing bucket.
+        let request = S3Request(
+            method: "GET", name: name, headers: ["Range": "bytes=0-0"], replyByteCount: 1)
+        let reply = try await client.send(request) {
+            $0.status == 416 || ["NoSuchKey", "InvalidObjectState"].contains($0.errorCode ?? "")
+        }
+        guard reply.errorCode == "NoSuchKey", !reply.isSuccess else { return .present }
+        return reply.headers["x-amz-delete-marker"] == "true" ? .deleted : .absent
     }
 
     package func create(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError) {
@@ -95,11 +114,10 @@ package final class S3Store: ObjectStore {
         var known = conditions.withLock { $0 }
         let age = known.map { $0.at.duration(to: NodeClock.now()) } ?? Self.conditionBackoff
         if known?.areObeyed != true, age >= Self.conditionBackoff {
-            let name = "probe-\(ObjectName.randomWord())"
-            _ = try await put(name, [0])
-            known = (try await !put(name, [0]).isSuccess, NodeClock.now())
+            var isRefused = try await !put(Self.probeName, [0]).isSuccess
+            if !isRefused { isRefused = try await !put(Self.probeName, [0]).isSuccess }
+            known = (isRefused, NodeClock.now())
             conditions.withLock { [known] in $0 = known }
-            try? await remove([name])
         }
         guard known?.areObeyed == true else {
             throw .unavailable(
@@ -145,7 +163,7 @@ package final class S3Store: ObjectStore {
         try await forEachPage(query) { page in
             for entry in page.elements("Contents") {
                 let name = String((entry["Key"] ?? "").dropFirst(prefix.count))
-                guard ObjectName.isValid(name), name.hasPrefix(folder), name > last ?? "" else {
+                guard ObjectName.isValid(name), name.hasPrefix(folder), name > last ?? "", name != Self.probeName else {
                     continue
                 }
                 objects.append(StoredObject(name, byteCount: Int(entry["Size"] ?? "") ?? 0))
@@ -155,15 +173,20 @@ package final class S3Store: ObjectStore {
         return objects.sorted { $0.name < $1.name }
     }
 
-    package func folders() async throws(ArchiveError) -> [String] {
-        let prefix = client.address.prefix
+    package func folders(
+        in folder: String, after last: String?
+    ) async throws(ArchiveError) -> [String] {
+        if !folder.isEmpty { try ObjectName.check(folder: folder) }
+        let prefix = client.address.prefix + folder
+        var query = ["prefix": prefix, "delimiter": "/"]
+        query["start-after"] = last.map { client.address.prefix + $0 }
         var names: Set<String> = []
-        try await forEachPage(["prefix": prefix, "delimiter": "/"]) { page in
+        try await forEachPage(query) { page in
             let found = page.elements("CommonPrefixes").compactMap { $0["Prefix"] }
             names.formUnion(found.map { String($0.dropFirst(prefix.count).dropLast()) })
             return true
         }
-        return names.filter(ObjectName.isWord).sorted()
+        return names.filter { ObjectName.isWord($0) && folder + $0 > last ?? "" }.sorted()
     }
 
     /// Calls `ListObjectsV2` while there are more pages, and the body returns true.
@@ -172,6 +195,7 @@ package final class S3Store: ObjectStore {
     ) async throws(ArchiveError) {
         // An entry has a key of up to 1,024 bytes, and some fields.
         var request = S3Request(method: "GET", query: query, replyByteCount: pageSize * 2_000)
+        if query["delimiter"] != nil { request.extraTime = listingExtraTime }
         request.query["list-type"] = "2"
         request.query["max-keys"] = "\(pageSize)"
         // A server that repeats its pages must not keep the caller.

@@ -24,6 +24,8 @@ struct SimObjects {
     /// Ascending.
     private(set) var names: [String] = []
     private var contents: [String: [UInt8]] = [:]
+    /// The names that a request has ever removed, ascending. Empty without versioning.
+    private var markers: [String] = []
 
     subscript(name: String) -> [UInt8]? {
         get { contents[name] }
@@ -33,6 +35,23 @@ struct SimObjects {
             if newValue != nil { names.insert(name, at: position) }
             contents[name] = newValue
         }
+    }
+
+    mutating func addMarker(_ name: String) {
+        if !hasMarker(name) { markers.insert(name, at: markers.partitioningIndex { $0 >= name }) }
+    }
+
+    /// Whether the name has a delete marker, which may lie below an object that was written again.
+    func hasMarker(_ name: String) -> Bool {
+        markers.dropFirst(markers.partitioningIndex { $0 >= name }).first == name
+    }
+
+    /// The delete markers that a listing passes.
+    ///
+    /// - Parameter end: The last name of a full page; nil if the listing reaches the folder's end.
+    func markers(in folder: String, after last: String?, through end: String?) -> [String] {
+        let start = markers.partitioningIndex { $0 > max(last ?? "", folder) }
+        return Array(markers[start...].prefix { $0.hasPrefix(folder) && $0 <= end ?? $0 })
     }
 
     func page(of folder: String, after last: String?, limit: Int) -> [StoredObject] {
@@ -61,14 +80,18 @@ final class SimBucket: @unchecked Sendable {
     /// The share of requests that fail outside of spells, in permille.
     var failureShare: Int
     var pageSize: Int
+    /// Whether a removal leaves a delete marker.
+    let isVersioned: Bool
     private let latencyMean: Int64
     private var random: SplitMix64
 
     init(random: SplitMix64) {
+        var random = random
+        failureShare = random.pick([0, 5, 30])
+        pageSize = random.pick([5, 40, 1_000])
+        latencyMean = random.pick([100_000, 1_000_000, 4_000_000])
+        isVersioned = random.chance(500)
         self.random = random
-        failureShare = self.random.pick([0, 5, 30])
-        pageSize = self.random.pick([5, 40, 1_000])
-        latencyMean = self.random.pick([100_000, 1_000_000, 4_000_000])
     }
 
     func end(_ failure: BucketFailure) {

@@ -17,6 +17,13 @@ struct SimObjectStore: ObjectStore, @unchecked Sendable {
         }
     }
 
+    func presence(of name: String) async throws(ArchiveError) -> ObjectPresence {
+        try await request(refusedBy: .noReads) { () -> ObjectPresence in
+            if bucket.objects[name] != nil { return .present }
+            return bucket.objects.hasMarker(name) ? .deleted : .absent
+        }
+    }
+
     func create(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError) {
         try await request(refusedBy: .full) { () throws(ArchiveError) in
             guard bucket.objects[name] == nil else { throw .exists(name) }
@@ -35,6 +42,7 @@ struct SimObjectStore: ObjectStore, @unchecked Sendable {
                 trace("removed", name)
                 bucket.objects[name] = nil
                 bucket.originals[name] = nil
+                if bucket.isVersioned { bucket.objects.addMarker(name) }
             }
             world.checker(ArchiveChecker.self)?.removedObjects(in: world)
         }
@@ -43,15 +51,30 @@ struct SimObjectStore: ObjectStore, @unchecked Sendable {
     func objects(
         in folder: String, after last: String?
     ) async throws(ArchiveError) -> [StoredObject] {
-        try await request(refusedBy: .noLists) {
-            bucket.objects.page(of: folder, after: last, limit: bucket.pageSize)
+        try await request(refusedBy: .noLists) { () -> [StoredObject] in
+            let page = bucket.objects.page(of: folder, after: last, limit: bucket.pageSize)
+            let end = page.count == bucket.pageSize ? page.last?.name : nil
+            check(passed: bucket.objects.markers(in: folder, after: last, through: end), in: folder)
+            return page
         }
     }
 
-    func folders() async throws(ArchiveError) -> [String] {
-        try await request(refusedBy: .noLists) {
-            Set(bucket.objects.names.map { String($0.prefix { $0 != "/" }) }).sorted()
+    func folders(in folder: String, after last: String?) async throws(ArchiveError) -> [String] {
+        try await request(refusedBy: .noLists) { () -> [String] in
+            let paths = bucket.objects.page(of: folder, after: last, limit: .max)
+                .map { $0.name.dropFirst(folder.count) }
+            return Set(paths.map { String($0.prefix { $0 != "/" }) }).sorted()
         }
+    }
+
+    /// Fails the run if a listing has passed the delete markers of many manifests. Their number
+    /// grows with the archive's age.
+    private func check(passed markers: [String], in folder: String) {
+        let manifestCount = markers.count { $0.contains("/manifests/") }
+        guard process != nil, manifestCount > 4 * Catalog.keptManifestCount else { return }
+        world.fail(
+            .archiveSlowsDown,
+            "a listing of \(folder) passes the delete markers of \(manifestCount) manifests")
     }
 
     private func put(_ bytes: [UInt8], as name: String) {

@@ -239,11 +239,16 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         // A part that was written in vain goes with its backup. Some manifests stay for readers.
         let kept = catalog.backups.map { catalog.folder(of: $0).index.dropLast("backup".count) }
         let oldest = catalog.number - min(catalog.number, 3 * Catalog.keptManifestCount)
+        var earlier = catalog
+        earlier.number = oldest + Catalog.keptManifestCount
+        guard let stored = world.storage.archive?.bucket.objects else { return [] }
+        let lastSweep = stored.names.last { $0.hasPrefix(catalog.names.sweeps) }
         return names.filter { name in
-            world.storage.archive?.bucket.objects[name] != nil && !listed.contains(name)
-                && !kept.contains(where: name.hasPrefix)
-                && !(name.hasPrefix(catalog.names.manifests)
-                    && name >= catalog.names.manifest(oldest))
+            guard stored[name] != nil, name != lastSweep else { return false }
+            guard [catalog.names.manifests, catalog.names.signposts].contains(where: name.hasPrefix)
+            else { return !listed.contains(name) && !kept.contains(where: name.hasPrefix) }
+            // The manual: with versioning, one that a former leader writes again may stay.
+            return earlier.isGarbage(name) && !stored.hasMarker(name)
         }
     }
 

@@ -386,6 +386,8 @@ package enum Rule: String, Sendable {
     case archiveObjectLost
     /// After the faults, the window, a job or the removal of garbage does not finish.
     case archiveStuck
+    /// A listing passes delete markers whose number grows with the archive's age.
+    case archiveSlowsDown
     /// The archive loses a time or a backup that the manual says it keeps.
     case windowLostWithoutCause
     /// The archive holds up the writes of clients.

@@ -248,8 +248,12 @@ final class StubArchive: Sendable {
             try await archive.flushed().objects(in: folder, after: last)
         }
 
-        func folders() async throws(ArchiveError) -> [String] {
-            try await archive.flushed().folders()
+        func folders(in folder: String, after last: String?) async throws(ArchiveError) -> [String] {
+            try await archive.flushed().folders(in: folder, after: last)
+        }
+
+        func presence(of name: String) async throws(ArchiveError) -> ObjectPresence {
+            try await archive.flushed().presence(of: name)
         }
     }
 }
