@@ -51,7 +51,8 @@ import Testing
     }
 
     @Test func `the names of signposts never change`() async throws {
-        _ = try await location.writing(at: .eighth).writeSignposts(to: catalog(0x81_23f), after: nil)
+        _ = try await location.writing(at: .eighth).writeSignposts(
+            to: catalog(0x81_23f), after: nil)
         #expect(
             store.names.map { String($0.dropFirst(names.folder.count)) } == [
                 "0-index/0/fffffffffff7ffff",
@@ -91,10 +92,20 @@ import Testing
         #expect(try await lastManifest() == 400)
     }
 
+    @Test func `a copy that lacks the last signposts has its last manifest`() async throws {
+        let copy = MemoryStore()
+        try await lead(1...300, at: .eighth)
+        for name in store.names { copy[name] = store[name] }
+        try await lead(301...500, at: .eighth)
+        for name in store.names where name.hasPrefix(names.manifests) { copy[name] = store[name] }
+        #expect(try await copy.location().lastManifest(of: cluster) == 500)
+    }
+
     @Test func `a signpost may be ahead of the manifests, and numbers may jump`() async throws {
         try await lead(1...47, at: .eighth)
         for ahead in [48, 5_000] as [UInt64] {
-            _ = try await location.writing(at: .eighth).writeSignposts(to: catalog(ahead), after: 47)
+            _ = try await location.writing(at: .eighth).writeSignposts(
+                to: catalog(ahead), after: 47)
             #expect(try await lastManifest() == 47)
         }
         try await lead(5_000...5_000, at: .eighth)

@@ -123,7 +123,7 @@ import Testing
     @Test func `a delete marker is told from a name that never existed`() async throws {
         let server = try FakeServer { request, _ in
             if request.target.hasSuffix("/live") { return .http(206, "x") }
-            let marker = request.target.hasSuffix("/gone") ? ["x-amz-delete-marker": "true"] : [:]
+            let marker = request.target.hasSuffix("/gone") ? ["x-amz-delete-marker: true"] : []
             return .http(404, "<Error><Code>NoSuchKey</Code></Error>", headers: marker)
         }
         let store = try server.store()

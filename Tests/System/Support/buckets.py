@@ -21,6 +21,7 @@ import socket
 import socketserver
 import threading
 import time
+from collections.abc import Iterable
 
 from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.processes import BUS_OFFSET, HOST, Process, free_ports, wait_until
@@ -28,6 +29,7 @@ from Tests.System.Support.servers import credentials
 from Tests.System.Support.tools import REPOSITORY, attempt, conda_tools, prepared
 
 SEAWEEDFS = "seaweedfs=4.18"
+MINIO = "minio-server=2025.01.20.14.49.07"
 
 
 @functools.cache
@@ -109,6 +111,43 @@ class Bucket(Process):
         for port in self.ports:
             for path in pathlib.Path("/tmp").glob(f"seaweedfs-*-grpc-{port + BUS_OFFSET}.sock"):
                 path.unlink(missing_ok=True)
+
+
+class VersionedBucket(Bucket):
+    """The bucket `archive` in MinIO, with Object Lock and therefore with versioning."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.name = "MinIO"
+        user, secret = self.credentials.values()
+        self.environment = {"MINIO_ROOT_USER": user, "MINIO_ROOT_PASSWORD": secret,
+                            "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"}
+
+    def command_line(self) -> list:
+        return [conda_tools("minio", MINIO) / "minio", "server", "--quiet", "--certs-dir", "certs",
+                "--address", f"{HOST}:{self.ports[0]}", "data"]
+
+    def await_start(self) -> None:
+        wait_until(
+            lambda: self.request("PUT", "", "--header", "x-amz-bucket-object-lock-enabled: true"),
+            "MinIO makes a bucket", 120, self, interval=0.3)
+
+    def path(self, name: str) -> pathlib.Path:
+        """MinIO has a directory for each name, with all its versions in the file `xl.meta`."""
+        return self.directory / "data/archive" / name
+
+    def has(self, name: str) -> bool:
+        return self.request("GET", f"/{name}", "--output", os.devnull)
+
+    def add_markers(self, names: Iterable[str]) -> None:
+        """Leaves these names as if an object had been stored and deleted. The file of one such
+        object is copied, because two requests for each would take many minutes."""
+        assert self.request("PUT", "/model", "--data-binary", "x" * 500)
+        assert self.request("DELETE", "/model")
+        versions = (self.path("model") / "xl.meta").read_bytes()
+        for name in names:
+            self.path(name).mkdir(parents=True, exist_ok=True)
+            (self.path(name) / "xl.meta").write_bytes(versions)
 
 
 class BucketProxy(socketserver.ThreadingTCPServer):

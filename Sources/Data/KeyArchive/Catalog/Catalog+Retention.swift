@@ -187,7 +187,8 @@ extension Catalog {
         case .manifest(let former), .probe(let former):
             return former < number - min(number, Self.keptManifestCount)
         case .signpost(let signpost):
-            return signpost.depth > 0 && signpost.last < number - min(number, Self.keptManifestCount)
+            return signpost.depth > 0
+                && signpost.last < number - min(number, Self.keptManifestCount)
         case .state(let manifest, let id):
             return isOld(manifest) && !states.contains { $0.id == id }
         case .backup(let manifest, let id):

@@ -23,6 +23,8 @@ private struct ManifestSearch {
 
     /// No archive has a higher number. A name may, and sums with it must not overflow.
     private static let numberLimit: UInt64 = 1 << 62
+    /// A manifest that is so far before the last one has normally been deleted.
+    private static let deletedDistance = 4 * Catalog.keptManifestCount
 
     func run() async throws(ArchiveError) -> UInt64? {
         var block = try await lastBlock()
@@ -69,8 +71,13 @@ private struct ManifestSearch {
         for number in (max(start, 3) - 2...next).reversed() {
             guard try await presence(of: number) == .present else { continue }
             if number == next { return nil }
-            if number == 1 { return number }
-            return try await presence(of: number - 1) == .present ? number : nil
+            if number > 1, try await presence(of: number - 1) != .present { return nil }
+            // Where deleted manifests leave no trace, a listing is quick, and needs no trust in the
+            // signposts. That is so in any copy of an archive, which may lack some of them.
+            guard number > Self.deletedDistance,
+                try await presence(of: number - Self.deletedDistance) != .absent
+            else { return try await lastListed(after: number) ?? number }
+            return number
         }
         return nil
     }

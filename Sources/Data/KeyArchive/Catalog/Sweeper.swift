@@ -26,7 +26,9 @@ package final class Sweeper {
     /// The number of the last record of a sweep that is known to be in the location.
     private var recorded: UInt64 = 0
 
-    package init(at location: ArchiveLocation, _ names: ArchiveNames, while mayDelete: @escaping () -> Bool) {
+    package init(
+        at location: ArchiveLocation, _ names: ArchiveNames, while mayDelete: @escaping () -> Bool
+    ) {
         self.location = location
         self.names = names
         self.mayDelete = mayDelete
@@ -80,7 +82,8 @@ package final class Sweeper {
             firstBlock = next
         }
         if !keepsMarkers, end > 0 {
-            keepsMarkers = try await location.store.presence(of: names.manifest(end - 1)) == .deleted
+            keepsMarkers =
+                try await location.store.presence(of: names.manifest(end - 1)) == .deleted
         }
         return true
     }
@@ -119,7 +122,9 @@ package final class Sweeper {
         return true
     }
 
-    private func sweep(_ area: SweepPlan.Area, by catalog: Catalog) async throws(ArchiveError) -> Bool {
+    private func sweep(_ area: SweepPlan.Area, by catalog: Catalog) async throws(ArchiveError)
+        -> Bool
+    {
         var cursor = area.cursor
         while case let page = try await location.store.list(area.folder, after: cursor),
             !page.isEmpty

@@ -84,7 +84,7 @@ extension ArchiveLocation {
         guard !segments.isEmpty else { return SegmentLayout() }
         var found: [SegmentObject] = []
         var emptyCount = 0
-        // List each group by itself, so that no request passes more than one group's delete markers.
+        // List each group by itself, so that a request passes only one group's delete markers.
         for group in ArchiveNames.groups(with: segments) {
             let own = ArchiveNames.segments(inGroup: group).clamped(to: segments)
             let objects = try await objects(with: own, inGroup: group, of: run, names)

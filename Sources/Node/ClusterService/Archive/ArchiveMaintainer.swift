@@ -122,10 +122,13 @@ struct ArchiveMaintainer {
         while isWriter(writer) {
             if mayDelete(), let folder = archive.state.withLock({ $0.sweep.take() }) {
                 let isDone = await attempt(.sweeping) { () throws(ArchiveError) in
-                    try await sweep(folder == names.manifests ? .manifests : .everything, with: sweeper)
+                    try await sweep(
+                        folder == names.manifests ? .manifests : .everything, with: sweeper)
                     return []
                 }
-                if !isDone || !mayDelete() { archive.state.withLock { $0.requestSweep(of: folder) } }
+                if !isDone || !mayDelete() {
+                    archive.state.withLock { $0.requestSweep(of: folder) }
+                }
             }
             await service.control.sleep(for: archive.settings.interval)
         }

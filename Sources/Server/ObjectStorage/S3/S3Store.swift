@@ -163,7 +163,9 @@ package final class S3Store: ObjectStore {
         try await forEachPage(query) { page in
             for entry in page.elements("Contents") {
                 let name = String((entry["Key"] ?? "").dropFirst(prefix.count))
-                guard ObjectName.isValid(name), name.hasPrefix(folder), name > last ?? "", name != Self.probeName else {
+                guard ObjectName.isValid(name), name.hasPrefix(folder), name > last ?? "",
+                    name != Self.probeName
+                else {
                     continue
                 }
                 objects.append(StoredObject(name, byteCount: Int(entry["Size"] ?? "") ?? 0))

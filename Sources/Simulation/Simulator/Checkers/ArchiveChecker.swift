@@ -245,7 +245,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         let lastSweep = stored.names.last { $0.hasPrefix(catalog.names.sweeps) }
         return names.filter { name in
             guard stored[name] != nil, name != lastSweep else { return false }
-            guard [catalog.names.manifests, catalog.names.signposts].contains(where: name.hasPrefix)
+            guard
+                [catalog.names.manifests, catalog.names.signposts].contains(where: name.hasPrefix)
             else { return !listed.contains(name) && !kept.contains(where: name.hasPrefix) }
             // The manual: with versioning, one that a former leader writes again may stay.
             return earlier.isGarbage(name) && !stored.hasMarker(name)

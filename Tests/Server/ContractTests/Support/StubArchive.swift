@@ -248,7 +248,8 @@ final class StubArchive: Sendable {
             try await archive.flushed().objects(in: folder, after: last)
         }
 
-        func folders(in folder: String, after last: String?) async throws(ArchiveError) -> [String] {
+        func folders(in folder: String, after last: String?) async throws(ArchiveError) -> [String]
+        {
             try await archive.flushed().folders(in: folder, after: last)
         }
 
