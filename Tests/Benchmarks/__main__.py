@@ -14,7 +14,7 @@ from Tests.Benchmarks.table import Table
 from Tests.System.Support.servers import DEFAULT_TIMINGS, Node
 from Tests.System.Support.tools import Failure, on_termination
 
-NAMES = """archive backups cache connections control cutovers datatypes endurance failovers
+NAMES = """aging archive backups cache connections control cutovers datatypes endurance failovers
     fairness impairments imports instructions key-reads large-database large-values memory messages
     moves ports measurements readers reads replication scripts simulated slowness stalls""".split()
 
