@@ -116,8 +116,8 @@ extension ClusterState {
     }
 
     private func nextAction(restoring closed: SlotSet, for job: Job) -> ShardRecoveryAction {
-        // Wait until the archive is on and no other restore runs. After a quorum recovery, the
-        // archive is off until the new leader takes it over.
+        // Wait until the archive is on and no other restore runs. After a reset, the archive is off
+        // until the leader claims it again.
         guard archive.isOn, archiveJobs.allSatisfy({ $0.request.restore == nil }) else {
             return .wait
         }

@@ -80,8 +80,9 @@ extension ClusterService {
         let state = view.state
         let number = state.archive.summary.manifest
         var catalog = try await withArchive { archive throws(ArchiveError) -> Catalog? in
+            // Before a takeover, the abandoned side may have deleted the log's manifest.
             guard cluster ?? state.id == state.id, number > 0, state.archive.isOn,
-                state.archive.trouble?.kind != .diverged
+                state.archive.trouble?.kind != .diverged, !state.archive.awaitsTakeover
             else { return try await archive.location.catalog(of: cluster ?? state.id) }
             if let known = archive.state.withLock({ $0.catalog }), known.cluster == state.id,
                 known.number >= number
