@@ -17,8 +17,9 @@ from collections.abc import Callable, Iterable, Iterator
 from Tests.Benchmarks.benchmark import Benchmark, Options, in_turn
 from Tests.Benchmarks.table import Table
 from Tests.System.Support.buckets import BucketCluster, VersionedBucket
-from Tests.System.Support.processes import Repeater, wait_until
+from Tests.System.Support.processes import REFUSALS, Repeater, wait_until
 from Tests.System.Support.resp import load
+from Tests.System.Support.servers import Node
 from Tests.System.Support.tools import Failure, report
 from Tests.System.Upgrade import builds
 
@@ -113,6 +114,12 @@ def keys() -> list[bytes]:
     return [b"{key}%d" % number for number in range(KEY_COUNT)]
 
 
+def write(node: Node) -> None:
+    """The node is down during the upgrade and the recoveries."""
+    with contextlib.suppress(*REFUSALS):
+        node.ask("INCR", "{key}counter")
+
+
 def timed(work: Callable[[], object]) -> float:
     start = time.monotonic()
     work()
@@ -140,7 +147,7 @@ def aged_archive(count: int, has_markers: bool, is_upgraded: bool) -> Iterator[A
         archive = Archive(bucket, cluster)
         load(cluster.primary_of("key"), [(b"SET", key, b"x" * 100) for key in keys()])
         writer = cluster.primary_of("key")
-        with Repeater(lambda: writer.attempt("INCR", "{key}counter"), pause=0.1):
+        with Repeater(lambda: write(writer), pause=0.1):
             archive.skip_to(count + 1)
             names: Iterable[str] = manifests(count)
             if is_upgraded:
