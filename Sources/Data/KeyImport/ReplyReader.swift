@@ -113,7 +113,7 @@ package struct ReplyReader: Sendable {
             guard count >= 0 else { return (.reply(.bulk(nil)), size) }
             guard bytes.count - size >= count + 2 else { return nil }
             return (.reply(.bulk(Array(bytes[size..<size + count]))), size + count + 2)
-        case UInt8(ascii: "*"), UInt8(ascii: ">"), UInt8(ascii: "%"):
+        case UInt8(ascii: "*"), UInt8(ascii: ">"), UInt8(ascii: "~"), UInt8(ascii: "%"):
             let number = Int(min(try Self.number(rest), .max / 2))
             let count = bytes[0] == UInt8(ascii: "%") ? max(0, number) * 2 : number
             return (count > 0 ? .list(count) : .reply(.list([])), size)

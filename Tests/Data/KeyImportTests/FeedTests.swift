@@ -13,7 +13,8 @@ import Testing
     private static func bulk(_ text: String) -> String { "$\(text.utf8.count)|\(text)|" }
 
     private static func info(_ fields: String = "") -> String {
-        bulk("redis_version:7.0.1\nrole:master\nrun_id:a\n" + fields.replacing(" ", with: "\n"))
+        let usual = "redis_version:7.0.1 role:master run_id:a cmdstat_info:calls=1 "
+        return bulk((usual + fields).replacing(" ", with: "\n"))
     }
 
     private static func changes(
@@ -88,6 +89,31 @@ import Testing
         _ = feed.greeting(nil, at: .zero)
         let found = try events(feed, "%0|+OK|+OK|" + Self.info("db0:keys=\(left)"))
         #expect(found == [left < 10 ? .changedAll("the source has lost most of its keys") : .began])
+    }
+
+    @Test func `a drain reads the streams again only if a group may have changed`() throws {
+        let feed = try tracking("total_commands_processed:5")
+        func hasChanged(calls: Int, _ fields: String) throws -> Bool {
+            _ = feed.drain(to: nil, at: .zero)
+            let info = Self.info("total_commands_processed:\(calls) " + fields)
+            return try events(feed, info + Self.noFunctions + "+PONG|+PONG|")
+                .contains(.changedStreams)
+        }
+        #expect(try !hasChanged(calls: 6, "cmdstat_xadd:calls=1"))
+        #expect(try hasChanged(calls: 7, "cmdstat_xack:calls=1"))
+        #expect(try !hasChanged(calls: 8, "cmdstat_xack:calls=1"))
+        // The statistics were reset.
+        #expect(try hasChanged(calls: 2, "cmdstat_xack:calls=1"))
+    }
+
+    @Test(arguments: ["~0|", "~1|+index|", "*1|$1|i|", "-NOPERM|"])
+    func `search indexes are left out`(reply: String) throws {
+        let feed = try tracking()
+        _ = feed.drain(to: nil, at: .zero)
+        let info = Self.info("module:name=search,ver=1")
+        let found = try events(feed, info + Self.noFunctions + "+PONG|" + reply + "+PONG|")
+        #expect(found.first == .ask(request("FT._LIST")) && feed.isDrained)
+        #expect(found.contains(.leftOut(LeftOut(.searchIndexes))) == reply.contains("1"))
     }
 
     @Test func `a key is named in every database that has had keys`() throws {

@@ -319,6 +319,7 @@ extension ModelCluster {
             "redis_version:8.8.0", "cluster_enabled:\(isCluster ? 1 : 0)", "run_id:\(server.runID)",
             "uptime_in_seconds:\((time - server.startedAt) / 1_000)",
             "evicted_keys:\(server.evictedKeyCount)", "cmdstat_swapdb:calls=\(server.swapCount)",
+            "cmdstat_xack:calls=\(server.groupCallCount)",
         ]
         guard let shard = shards.first(where: { $0.primary === server }) else {
             let primary = (shards.first { $0.replica === server } ?? shards[0]).primary

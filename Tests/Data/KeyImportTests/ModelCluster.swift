@@ -12,6 +12,8 @@ final class ModelServer {
     var pausedUntil: Int64 = 0
     var evictedKeyCount = 0
     var swapCount = 0
+    /// Commands that have changed a consumer group.
+    var groupCallCount = 0
     var connections: [ModelConnection] = []
 
     init(port: UInt16) { self.port = port }
@@ -25,6 +27,7 @@ final class ModelServer {
         pausedUntil = 0
         evictedKeyCount = 0
         swapCount = 0
+        groupCallCount = 0
         close { _ in true }
     }
 
@@ -239,7 +242,7 @@ final class ModelCluster {
         guard exchange(&shard.keys[name], with: value) != nil || value != nil else { return }
         if value == nil { removedKeys.insert(name) }
         shard.log(.keys([name]), value == nil ? ["DEL", key] : ["SET", key, "-"], in: database)
-        if isTracked { shard.invalidate([key]) }
+        if isTracked { shard.invalidate([key]) } else { shard.primary.groupCallCount += 1 }
     }
 
     /// - Parameter code: Empty to delete the library.

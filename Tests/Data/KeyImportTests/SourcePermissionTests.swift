@@ -77,6 +77,15 @@ import Testing
         }
     }
 
+    @Test func `a source that hides its functions is followed by replication if it can be`()
+        async throws
+    {
+        #expect(try await check(refusing: ["FUNCTION"]).abilities.feed == .replication)
+        #expect(try await check(refusing: ["FUNCTION", "PSYNC"]).abilities.feed == .tracking)
+        let old = try await check(refusing: ["FUNCTION"], with: "ERR unknown command")
+        #expect(old.abilities.feed == .tracking)
+    }
+
     @Test func `an import that merges prefers replication`() async throws {
         #expect(try await check(refusing: [], merges: true).abilities.feed == .replication)
         #expect(try await check(refusing: ["PSYNC"], merges: true).abilities.feed == .tracking)

@@ -15,6 +15,8 @@ package enum FeedEvent: Hashable {
     case changed([KeyName])
     /// As `changed`, with the words of the command.
     case command([[UInt8]], changes: [KeyName])
+    /// Any stream may have changed in a way that the feed does not name.
+    case changedStreams
     /// The source may have lost all its keys, for this reason. The copy must restart.
     case changedAll(String)
     /// These databases have lost their keys. They have others now, unless they are empty.

@@ -5,7 +5,8 @@
 //     the database of a key      each key is named in every database that has had keys
 //     SWAPDB                     `INFO` counts its calls
 //     function libraries         they are read on each connection, and for each drain
-//     consumer groups            the session reads all streams again for each drain
+//     consumer groups            a drain reads all streams again if `INFO` counts new calls
+//     search indexes             they cannot be copied, so `FT._LIST` must be empty
 
 import DequeModule
 import EmberCluster
@@ -14,8 +15,8 @@ package import RDBFormat
 /// Names changed keys by the invalidation messages that a server sends for client-side caches.
 final class TrackingFeed: ChangeFeed {
     private enum Request {
-        case login, setup, subscription, libraries
-        case info(sentAt: Instant)
+        case login, setup, subscription, libraries, indexes
+        case info(sentAt: Instant, isOfDrain: Bool)
         /// A server sends its messages at the end of a turn of its event loop. So a reply can
         /// overtake those of the same turn, but not those of an earlier one.
         case firstPing, secondPing
@@ -32,6 +33,9 @@ final class TrackingFeed: ChangeFeed {
     private var server: SourceReport?
     /// By the latest report.
     private var keyCount = 0
+    private var callCount = 0
+    /// The target gets the effects of so many untracked calls; nil if that is not known.
+    private var coveredCallCount: Int?
     /// The numbers of the databases that have had keys, on either side.
     private var usedDatabases: [Int] = []
     private var libraries: [UInt8]?
@@ -94,12 +98,12 @@ final class TrackingFeed: ChangeFeed {
         guard isLive else { return [] }
         openDrainCount += 1
         defer { asked.append(.firstPing) }
-        return askForInfo(at: now) + askForLibraries() + request("PING")
+        return askForInfo(at: now, isOfDrain: true) + askForLibraries() + request("PING")
     }
 
-    private func askForInfo(at now: Instant) -> [UInt8] {
+    private func askForInfo(at now: Instant, isOfDrain: Bool = false) -> [UInt8] {
         infoDueAt = now.advanced(by: Self.infoInterval)
-        asked.append(.info(sentAt: now))
+        asked.append(.info(sentAt: now, isOfDrain: isOfDrain))
         return request("INFO", "all")
     }
 
@@ -156,12 +160,21 @@ final class TrackingFeed: ChangeFeed {
         case (.libraries, .error(let text)) where !ImportError(text).mayPass:
             if let thing = LeftOut.functions(refusedWith: text) { events.append(.leftOut(thing)) }
         case (.subscription, .error(let text)) where !ImportError(text).mayPass: break
+        case (.indexes, _):
+            if let thing = LeftOut.searchIndexes(in: reply) { events.append(.leftOut(thing)) }
         case (_, .error(let text)): throw ImportError(text)
         case (.login, _), (.setup, _), (.subscription, _): break
         case (.libraries, .bulk(let payload?)): take(libraries: payload)
         case (.libraries, _): throw .protocolBroken
-        case (.info(let sentAt), _):
-            try take(SourceReport(of: address, info: reply.text ?? ""))
+        case (.info(let sentAt, let isOfDrain), _):
+            let report = try SourceReport(of: address, info: reply.text ?? "")
+            let isFirst = !isLive
+            try take(report)
+            watchStreams(report, isFirst: isFirst, isOfDrain: isOfDrain)
+            if report.hasSearch, isFirst || isOfDrain {
+                asked.append(.indexes)
+                events.append(.ask(LeftOut.searchIndexRequest))
+            }
             events.append(.caughtUp(sentAt))
         case (.firstPing, _):
             asked.append(.secondPing)
@@ -199,6 +212,18 @@ final class TrackingFeed: ChangeFeed {
         events.append(.began)
     }
 
+    /// Writers wait during a drain, so it reads the streams only if they may have changed.
+    ///
+    /// - Parameter isFirst: On this connection. All keys are read after that report.
+    private func watchStreams(_ report: SourceReport, isFirst: Bool, isOfDrain: Bool) {
+        if report.callCount < callCount { coveredCallCount = nil }
+        callCount = report.callCount
+        if isOfDrain, coveredCallCount == nil || coveredCallCount != report.untrackedCallCount {
+            events.append(.changedStreams)
+        }
+        if isFirst || isOfDrain { coveredCallCount = report.untrackedCallCount }
+    }
+
     private func take(libraries payload: [UInt8]) {
         guard payload != libraries else { return }
         libraries = payload
@@ -214,6 +239,16 @@ final class TrackingFeed: ChangeFeed {
 }
 
 extension LeftOut {
+    /// A module keeps search indexes outside of keys, so no scan shows them.
+    package static let searchIndexRequest = request("FT._LIST")
+
+    /// - Parameter reply: To ``searchIndexRequest``.
+    /// - Returns: Nil if the source has no indexes, or does not say so.
+    package static func searchIndexes(in reply: Reply) -> LeftOut? {
+        guard case .list(let names) = reply, !names.isEmpty else { return nil }
+        return LeftOut(.searchIndexes)
+    }
+
     /// Without a snapshot, only `FUNCTION DUMP` shows the function libraries of a source. Managed
     /// services refuse it in words of their own.
     ///

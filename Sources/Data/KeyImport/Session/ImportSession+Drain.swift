@@ -27,6 +27,8 @@ struct DrainState {
     var stage: DrainStage?
     /// All streams that were read, if the feed misses the changes of their consumer groups.
     var streams: Set<KeyName> = []
+    /// When a feed has last reported that they may have changed.
+    var streamsChangedAt = Instant.zero
     /// One for each primary of this cluster. New routes replace them.
     var confirmations: [Confirmation] = []
     /// The keys that this cluster had at the end of the last drain.
@@ -56,7 +58,6 @@ extension ImportSession {
             let report = export == nil ? source.address.flatMap { topology?.report(of: $0) } : nil
             send(source.streamLink.link, source.feed.drain(to: report, at: time.instant))
         }
-        for name in drainState.streams.sorted() { reread(name) }
         sendLibraries()
     }
 

@@ -153,6 +153,7 @@ extension ImportSession {
             }
         case .changed(let names): for name in names { reread(name, namedBy: number) }
         case .command(let words, let names): forward(words, on: names, of: number)
+        case .changedStreams: rereadStreams(of: number)
         case .changedAll(let reason): end(.anew(reason))
         case .replaced(let databases, let areEmpty):
             recheck(databases, areEmpty: areEmpty, at: number)
@@ -200,7 +201,7 @@ extension ImportSession {
                     reread(key.fullName)
                     continue
                 }
-                if feedKind == .tracking { noteStream(key) }
+                if feedKind == .tracking { noteStream(key, sentAt: sentAt) }
                 write(try storedPart(of: key), of: number, within: offsets, sentAt: sentAt)
             case .missing(let name), .changed(let name): reread(name)
             case .ask(let name):
@@ -222,10 +223,19 @@ extension ImportSession {
         }
     }
 
-    private func noteStream(_ key: ImportedKey) {
+    private func rereadStreams(of number: Int) {
+        drainState.streamsChangedAt = time.instant
+        for name in drainState.streams.sorted() {
+            let slot = sourceSlots[name.sourceSlot.index]
+            if slot.owner == number || slot.importer == number { reread(name) }
+        }
+    }
+
+    private func noteStream(_ key: ImportedKey, sentAt: Instant) {
         if key.isStream {
             // A drain has not read this stream again, and the value may be older than the drain.
-            if drainState.streams.insert(key.fullName).inserted, isDraining { reread(key.fullName) }
+            let isNew = drainState.streams.insert(key.fullName).inserted
+            if isNew, sentAt <= drainState.streamsChangedAt { reread(key.fullName) }
         } else if !drainState.streams.isEmpty {
             drainState.streams.remove(key.fullName)
         }

@@ -1,4 +1,5 @@
 package import EmberCluster
+import RDBFormat
 
 /// A command that a copy needs on another server, with a request that tries it and changes nothing.
 package struct SourcePermission: Sendable {
@@ -14,6 +15,7 @@ package struct SourcePermission: Sendable {
     private static let replication = [
         Self("REPLCONF", "capa", "eof"), Self("PSYNC", "?", "-1", "FAILOVER"),
     ]
+    private static let functions = Self("FUNCTION DUMP")
     private static let pause = Self("CLIENT PAUSE", "never", "WRITE")
     private static let tracking = [
         Self("HELLO", "3"), Self("CLIENT TRACKING", "ON", "BCAST"), Self("CLIENT TRACKING", "OFF"),
@@ -22,6 +24,7 @@ package struct SourcePermission: Sendable {
     /// Whether the reply shows that the server lacks the command, or that the user may not send it.
     private func isRefused(in reply: Reply) -> Bool {
         guard let text = reply.errorText?.lowercased() else { return false }
+        if name == Self.functions.name { return LeftOut.functions(refusedWith: text) != nil }
         if text.hasPrefix("noperm") || text.hasPrefix("err unknown") { return true }
         // Managed services refuse these in words of their own.
         switch name {
@@ -41,7 +44,8 @@ package struct SourcePermission: Sendable {
 
     /// Returns the first feed that all primaries of a source allow. Tracking comes first, because a
     /// server counts a replication link as a replica. But an import that merges cannot recover from
-    /// a gap in its feed, and only replication resumes without one.
+    /// a gap in its feed, and only replication resumes without one. Tracking without `FUNCTION DUMP`
+    /// comes last, because it leaves the functions out.
     ///
     /// - Parameter ask: Sends requests to a node, on a connection that is not used afterwards.
     package static func chooseFeed(

@@ -45,6 +45,13 @@ package struct SourceReport: Sendable {
     let hasExpiringFields: Bool
     /// The calls of `SWAPDB`. Only `INFO all` has them.
     let swapCount: Int
+    /// The calls of commands that may change a stream without a tracking message, such as `XACK`.
+    /// Nil without the statistics of commands.
+    let untrackedCallCount: Int?
+    /// Of all commands. It falls when the statistics are reset.
+    let callCount: Int
+    /// Whether the module that keeps search indexes is loaded.
+    let hasSearch: Bool
     /// In seconds.
     let uptime: Int64
     /// The replication ID, and the one before the last promotion.
@@ -107,6 +114,9 @@ package struct SourceReport: Sendable {
             name.hasPrefix("db") && Self.parts(of: value)["subexpiry"] ?? "0" != "0"
         }
         swapCount = Self.parts(of: fields["cmdstat_swapdb"])["calls"].flatMap { Int($0) } ?? 0
+        untrackedCallCount = Self.untrackedCallCount(in: fields)
+        callCount = fields["total_commands_processed"].flatMap { Int($0) } ?? 0
+        hasSearch = info.contains("module:name=search")
         history = String(fields["master_replid"]?.prefix(64) ?? "")
         formerHistory = String(fields["master_replid2"] ?? "")
         offset = fields["master_repl_offset"].flatMap { Int64($0) } ?? .max
@@ -138,8 +148,8 @@ package struct SourceReport: Sendable {
         return .refused(
             """
             \(address) has min-replicas-to-write, and would count an import by replication as a \
-            good replica; allow HELLO and CLIENT TRACKING there, and import with the feed \
-            'tracking'
+            good replica; allow HELLO, CLIENT TRACKING and FUNCTION DUMP there, and import with \
+            the feed 'tracking'
             """)
     }
 
@@ -177,6 +187,21 @@ package struct SourceReport: Sendable {
             let keys = parts(of: fields["db\(number)"])["keys"].flatMap { Int($0) } ?? 0
             return (number, min(max(0, keys), RDBStream.keyCountLimit))
         }
+    }
+
+    /// A command on streams counts unless it is known to be harmless, so that a new one does too.
+    private static func untrackedCallCount(in fields: [Substring: Substring]) -> Int? {
+        guard fields.keys.contains(where: { $0.hasPrefix("cmdstat_") }) else { return nil }
+        let harmless: Set<Substring> = [
+            "xadd", "xdel", "xtrim", "xlen", "xrange", "xrevrange", "xread", "xpending", "xinfo",
+        ]
+        var count = 0
+        for (name, value) in fields where name.hasPrefix("cmdstat_x") {
+            let command = name.dropFirst("cmdstat_".count).prefix { $0 != "|" }
+            if harmless.contains(command) { continue }
+            count &+= parts(of: value)["calls"].flatMap { Int($0) } ?? 0
+        }
+        return count
     }
 
     private static func parts(of field: Substring?) -> [Substring: Substring] {

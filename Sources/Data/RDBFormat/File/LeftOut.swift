@@ -18,7 +18,7 @@ package struct LeftOut: Hashable, Sendable {
         case appendedBytes(Int)
         /// The times at which members of sets, hashes and sorted sets expire in KeyDB.
         case memberExpiry
-        /// The definitions of Dragonfly's search indexes.
+        /// The definitions of search indexes, in a file of Dragonfly or on a running server.
         case searchIndexes
         /// The file is the base of an append-only log, and the later writes are not in it.
         case laterWrites
@@ -52,7 +52,7 @@ extension LeftOut: CustomStringConvertible {
         case .appendedBytes(let count):
             "\(count) bytes after its RDB data, such as the commands of an append-only file"
         case .memberExpiry: "expiry times of members (KeyDB's EXPIREMEMBER)"
-        case .searchIndexes: "search indexes of Dragonfly"
+        case .searchIndexes: "search indexes"
         case .laterWrites: "the writes after the base of an append-only log"
         case .slotImport: "the rest of an unfinished slot migration"
         case .otherShards(let slots): "the keys of other shards, such as those in slots \(slots)"

@@ -198,9 +198,9 @@ extension ChangePlan.Warning {
             """
         case .sourceHasModules:
             """
-            the source has modules loaded, and data that they store outside of keys, such as \
-            search indexes, is not imported; an import by replication fails on such data unless \
-            you allow a partial import
+            the source has modules loaded, and data that they store outside of keys is not \
+            imported; an import by replication fails on any such data, and one by tracking only \
+            on search indexes, unless you allow a partial import
             """
         case .importIsReplica:
             """

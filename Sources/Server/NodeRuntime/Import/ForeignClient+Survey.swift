@@ -75,6 +75,9 @@ extension ForeignClient {
             survey.leftOut.note(thing)
         }
         survey.noteModules(replies[1])
+        // Managed services refuse `MODULE LIST`, so this does not depend on its reply.
+        let indexes = try await conversation.replies(to: [LeftOut.searchIndexRequest])
+        if let thing = LeftOut.searchIndexes(in: indexes[0]) { survey.leftOut.note(thing) }
     }
 
     /// Adds the keys that it sees to `seen`.
