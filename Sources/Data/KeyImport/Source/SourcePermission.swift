@@ -44,18 +44,19 @@ package struct SourcePermission: Sendable {
 
     /// Returns the first feed that all primaries of a source allow. Tracking comes first, because a
     /// server counts a replication link as a replica. But an import that merges cannot recover from
-    /// a gap in its feed, and only replication resumes without one. Tracking without `FUNCTION DUMP`
-    /// comes last, because it leaves the functions out.
+    /// a gap in its feed, and only replication resumes without one. Tracking without
+    /// `FUNCTION DUMP` comes last, because it leaves the functions out.
     ///
     /// - Parameter ask: Sends requests to a node, on a connection that is not used afterwards.
     package static func chooseFeed(
         for nodes: [SourceReport], merges: Bool,
         ask: (SourceReport, [[UInt8]]) async throws(ImportError) -> [Reply]
     ) async throws(ImportError) -> ChangeFeedKind {
-        let feeds: [ChangeFeedKind] =
-            merges ? [.replication, .tracking] : [.tracking, .replication]
-        candidates: for feed in feeds {
-            let needed = needed(for: feed)
+        var feeds: [(ChangeFeedKind, [Self])] = [
+            (.replication, replication), (.tracking, tracking),
+        ]
+        if !merges { feeds.insert((.tracking, tracking + [functions]), at: 0) }
+        candidates: for (feed, needed) in feeds {
             for node in nodes {
                 let replies = try await ask(node, needed.map(\.request))
                 if try !refusals(of: needed, in: replies, at: node).isEmpty { continue candidates }
