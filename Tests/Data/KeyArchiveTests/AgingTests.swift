@@ -160,6 +160,32 @@ import Testing
         #expect(store.takeMarkersPassed() <= 50)
     }
 
+    enum Acquaintance: CaseIterable { case fromRecord, fromManifests, fromListing }
+
+    @Test(arguments: Acquaintance.allCases)
+    func `the segments of a removed shard are deleted`(knows: Acquaintance) async throws {
+        let leader = Leader()
+        var former = leader.catalog
+        former.number = 100
+        let segment = names.segment(0, of: leader.runs[0])
+        try await lead(1...99, at: .eighth)
+        try await location.write(former)
+        var sweeper = makeSweeper()
+        switch knows {
+        case .fromRecord:
+            try await sweeper.sweep(.everything, by: former, at: .eighth)
+            sweeper = makeSweeper()
+        case .fromManifests:
+            try await sweeper.sweep(.everything, by: catalog(99), at: .eighth)
+            try await sweeper.sweep(.manifests, by: former, at: .eighth)
+        case .fromListing: break
+        }
+        store[segment] = [0]
+        try await location.write(catalog(101))
+        try await sweeper.sweep(.everything, by: catalog(101), at: .eighth)
+        #expect(store[segment] == nil)
+    }
+
     @Test func `segments are listed one group at a time`() async throws {
         let run = Leader().runs[0]
         let blocks = stride(from: 0, to: 3 * 4_096, by: 2_048).map { $0..<$0 + 2_048 }

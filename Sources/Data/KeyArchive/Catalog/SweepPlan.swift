@@ -28,10 +28,18 @@ struct SweepPlan {
     /// The catalog of the last sweep; an empty one if none is known.
     let swept: Catalog
     let catalog: Catalog
+    /// The catalog's streams, and an empty one for each other shard that may have segments.
+    private(set) var streams: [ShardStream]
 
-    init(from swept: Catalog?, to catalog: Catalog) {
+    /// - Parameter shards: Shards that neither catalog may have, but that may have left segments.
+    init(from swept: Catalog?, to catalog: Catalog, with shards: [ShardID] = []) {
         self.swept = swept ?? Catalog(of: catalog.cluster)
         self.catalog = catalog
+        streams = Array(catalog.streams)
+        var seen = Set(streams.map(\.id))
+        for shard in self.swept.streams.map(\.id) + shards where seen.insert(shard).inserted {
+            streams.append(ShardStream(shard))
+        }
     }
 
     private var names: ArchiveNames { catalog.names }
@@ -44,7 +52,7 @@ struct SweepPlan {
         var areas = backupAreas
         areas.append(Area(names.probes, after: names.probes + floor.hexadecimal))
         areas.append(Area(names.states, after: names.states + states.hexadecimal))
-        for stream in catalog.streams {
+        for stream in streams {
             areas += runs(of: stream).flatMap { self.areas(of: $0, in: stream) }
         }
         return areas

@@ -23,6 +23,9 @@ package final class Sweeper {
     private var keepsMarkers = false
     /// The catalog by which the last sweep of everything has run to its end.
     private var swept: Catalog?
+    /// The shards that catalogs have had since then. A removed shard leaves the catalog with its
+    /// last segments, so one that existed only between two such sweeps is in neither catalog.
+    private var shards: [ShardID] = []
     /// The number of the last record of a sweep that is known to be in the location.
     private var recorded: UInt64 = 0
 
@@ -42,19 +45,27 @@ package final class Sweeper {
     package func sweep(
         _ scope: Scope, by catalog: Catalog, at level: FeatureLevel, isWritable: Bool = true
     ) async throws(ArchiveError) {
+        let known = Set(shards)
+        shards += catalog.streams.map(\.id).filter { !known.contains($0) }
         guard catalog.violation == nil, try await removeManifests(by: catalog, at: level),
             scope == .everything
         else { return }
         guard keepsMarkers else {
-            _ = try await sweep(SweepPlan.Area(names.folder), by: catalog)
+            if try await sweep(SweepPlan.Area(names.folder), by: catalog) { shards = [] }
             return
         }
         if swept == nil {
             swept = try await location.lastSweep(before: catalog)
             recorded = swept?.number ?? 0
         }
-        guard try await sweep(SweepPlan(from: swept, to: catalog)) else { return }
+        var former = shards
+        if swept == nil {
+            let folders = try await location.store.folders(in: names.shards, after: nil)
+            former += folders.compactMap { ShardID(hex: $0) }
+        }
+        guard try await sweep(SweepPlan(from: swept, to: catalog, with: former)) else { return }
         swept = catalog
+        shards = []
         if level >= .eighth, isWritable { try await record(catalog, at: level) }
     }
 
@@ -107,7 +118,7 @@ package final class Sweeper {
 
     private func sweep(_ plan: SweepPlan) async throws(ArchiveError) -> Bool {
         var areas = plan.areas
-        for stream in plan.catalog.streams {
+        for stream in plan.streams {
             let folder = names.segments(of: stream.id)
             let known = Set(plan.runs(of: stream).map(names.folder))
             let runs = try await location.store.folders(in: folder, after: plan.cursor(in: stream))

@@ -40,6 +40,7 @@ package struct ArchiveNames: Sendable {
     package var states: String { folder + "states/" }
     package var backups: String { folder + "backups/" }
     package var sweeps: String { folder + "sweeps/" }
+    var shards: String { folder + "segments/" }
     var probes: String { folder + "probes/" }
 
     package func manifest(_ number: UInt64) -> String { manifests + number.hexadecimal }
@@ -60,7 +61,7 @@ package struct ArchiveNames: Sendable {
     }
 
     /// The folder with a shard's runs.
-    func segments(of shard: ShardID) -> String { "\(folder)segments/\(shard)/" }
+    func segments(of shard: ShardID) -> String { "\(shards)\(shard)/" }
 
     package func folder(of run: StreamRun) -> String {
         "\(segments(of: run.history.shard))\(run.manifest.hexadecimal)-\(run.id.hexadecimal)/"

@@ -73,7 +73,8 @@ extension ArchiveLocation {
     ) async throws(ArchiveError) -> UInt64? {
         guard level >= .eighth else { return nil }
         let written = known.map(Signpost.path) ?? []
-        // Write from the bottom up, so that a reader never enters an empty folder.
+        // Write from the bottom up, so that a reader never enters an empty folder. Nobody reads the
+        // contents, which are those of a probe, so that every object of an archive has frames.
         for signpost in Signpost.path(to: catalog.number).reversed()
         where !written.contains(signpost) {
             do { try await create(catalog.names.name(of: signpost), with: ArchiveCounts()) } catch {
