@@ -115,6 +115,9 @@ package struct RestoreRequest: Hashable, Sendable {
     /// Whether clients are refused until the restore has succeeded (see
     /// "An operation can close slots to clients" in DataPath/DESIGN.md).
     package var closesSlots = false
+    /// Whether the slots have been open since an unfinished attempt at the same restore. Keys in
+    /// them then count as those of clients.
+    package var startsOver = false
     package var takesUsers = false
     package var takesFunctions = false
     package var takesSettings = false
@@ -291,7 +294,7 @@ extension ArchiveRequest: JobRequest {
         guard let restore else { return .seventh }
         let isOld =
             restore.keys == nil && !restore.revivesCredentials && restore.disabledUsers.isEmpty
-        return isOld ? .seventh : .eighth
+        return isOld && !restore.startsOver ? .seventh : .eighth
     }
 
     package var requiredRole: AccessRole { .admin }

@@ -39,6 +39,9 @@ public struct ImportRequest: Hashable, Sendable {
     /// Whether clients are refused in the slots of an upload until it has succeeded (see
     /// "An operation can close slots to clients" in DataPath/DESIGN.md).
     package var closesSlots = false
+    /// Whether the slots have been open since an unfinished attempt at the same restore. Keys in
+    /// them then count as those of clients.
+    package var startsOver = false
 
     /// The upload, if a client sends the keys; otherwise nil.
     public var upload: ImportUpload? {
@@ -184,6 +187,8 @@ extension ImportRequest.Source: CustomStringConvertible {
 }
 
 extension ImportRequest: CopyRequest {
+    package var level: FeatureLevel { startsOver ? .eighth : .seventh }
+
     package func refusal(in state: ClusterState) -> ClusterError? {
         guard state.nodes[node] != nil else { return .unknownNode(node) }
         if let upload { return state.refusal(ofFilling: upload.slots, closes: closesSlots) }

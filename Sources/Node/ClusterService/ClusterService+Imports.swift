@@ -162,7 +162,7 @@ extension ClusterService {
         var request = ImportRequest(
             from: submission.source, by: view.selfID, boot: view.boot, merges: submission.merges,
             isPartial: submission.isPartial, usesTLS: submission.usesTLS)
-        request.closesSlots = submission.closesSlots ?? view.state.closesByDefault(request)
+        view.state.decideClosure(of: &request, asked: submission.closesSlots)
         return request
     }
 }

@@ -65,6 +65,31 @@ import WireCodec
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a repeat counts its keys again only if the slots have been open`(wereOpened: Bool)
+        async throws
+    {
+        try await withEmptyCluster { api in
+            api.cluster.apply(.raiseLevel(.eighth, seen: .max))
+            _ = try await failHalfway(at: api)
+            if wereOpened {
+                #expect(try await api.send(.delete("/v1/slots/closures")).status == 200)
+                api.cluster.follow { $0.hasKeys = false }
+            }
+            let job = try await start(latest, at: api)
+            #expect(job.request.restore?.startsOver == wereOpened)
+            #expect(try ArchiveRequest(wireBytes: job.request.wireBytes) == job.request)
+        }
+    }
+
+    @Test func `a restore from another source takes over no slots by default`() async throws {
+        try await withEmptyCluster { api in
+            Exchanges.closeSlots(api.cluster)
+            let refused = try await api.send(.post("/v1/restores", latest))
+            #expect(refused.status == 422 && refused.text.contains("set close_slots"))
+        }
+    }
+
     @Test func `a restore of some keys does not take over closed slots by default`() async throws {
         try await withEmptyCluster { api in
             let id = try await start(latest, at: api).id

@@ -101,6 +101,7 @@ extension RestoreRequest: WireCodable {
         writer.tagged(1, keys)
         writer.tagged(2, flag: revivesCredentials)
         writer.tagged(3, disabledUsers.isEmpty ? nil : UserNames(disabledUsers))
+        writer.tagged(4, flag: startsOver)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -108,6 +109,7 @@ extension RestoreRequest: WireCodable {
         keys = try reader.tagged(1, "keys")
         revivesCredentials = try reader.taggedFlag(2, "revives credentials")
         disabledUsers = try reader.tagged(3, "disabled users", as: UserNames.self)?.names ?? []
+        startsOver = try reader.taggedFlag(4, "starts over")
     }
 
     /// For a step of a shard's recovery. Other fields follow the request there, and a reader would

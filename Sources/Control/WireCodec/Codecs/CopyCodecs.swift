@@ -105,6 +105,7 @@ extension ImportRequest: WireCodable {
         writer.varint(boot.rawValue)
         writer.bool(merges)
         writer.uint8((isPartial ? 1 : 0) | (usesTLS ? 2 : 0) | (closesSlots ? 4 : 0))
+        writer.tagged(1, flag: startsOver)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -118,6 +119,7 @@ extension ImportRequest: WireCodable {
             from: source, by: node, boot: boot, merges: merges, isPartial: flags & 1 != 0,
             usesTLS: flags & 2 != 0)
         closesSlots = flags & 4 != 0
+        startsOver = try reader.taggedFlag(1, "starts over")
     }
 }
 

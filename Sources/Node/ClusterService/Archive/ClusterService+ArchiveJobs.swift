@@ -62,7 +62,8 @@ extension ClusterService {
         let mapping = try await mapping(of: request, in: state)
         if let earlier = state.archiveRequest(withKey: key)?.restore {
             var restore = request.resolved(to: earlier.reading, by: mapping)
-            restore.closesSlots = request.policy.closesSlots ?? (restore.onConflict == .refuse)
+            restore.closesSlots = request.policy.closesSlots ?? earlier.closesSlots
+            restore.startsOver = earlier.startsOver
             restore.keptToken = earlier.keptToken
             restore.isOfPartialBackup = earlier.isOfPartialBackup
             // The first attempt may have included users, functions and settings by default, because
@@ -89,7 +90,7 @@ extension ClusterService {
         } else if !request.policy.skipped.contains(.users) {
             try await requireProtection(ofKeysIn: restore.reading, in: state)
         }
-        restore.closesSlots = request.policy.closesSlots ?? view.state.closesByDefault(restore)
+        view.state.decideClosure(of: &restore, asked: request.policy.closesSlots)
         let resolved = ArchiveRequest(.restore(restore))
         // Check before the plan, because primaries of an older release could not count the keys.
         guard resolved.level <= state.featureLevel else { throw .needs(resolved.level) }

@@ -28,44 +28,66 @@ extension Job.Kind {
     }
 }
 
+extension Job {
+    fileprivate var startsOver: Bool {
+        restoreRequest?.startsOver ?? importRequest?.startsOver ?? false
+    }
+}
+
 extension ClusterState {
-    /// Whether a restore without `close_slots` closes its slots.
-    func closesByDefault(_ request: RestoreRequest) -> Bool {
-        request.onConflict == .refuse
-            && mayTakeOver(
-                request.targetSlots(in: self), for: .archive(ArchiveRequest(.restore(request))),
-                isFiltered: request.isFiltered)
+    /// Sets whether a restore closes its slots, and whether it starts over.
+    ///
+    /// - Parameter asked: The request's `close_slots`; nil for the default.
+    func decideClosure(of request: inout RestoreRequest, asked: Bool?) {
+        let kind = Job.Kind.archive(ArchiveRequest(.restore(request)))
+        let slots = request.targetSlots(in: self)
+        request.closesSlots = asked ?? closesByDefault(slots, for: kind)
+        request.startsOver = request.closesSlots && startsOver(kind, in: slots)
     }
 
-    /// Whether an import without `close_slots` closes its slots. Only an upload does.
-    func closesByDefault(_ request: ImportRequest) -> Bool {
-        guard let upload = request.upload, !request.merges else { return false }
-        return mayTakeOver(
-            upload.slots, for: .keyImport(request),
-            isFiltered: upload.origin?.completeSlots.isEmpty ?? true)
+    /// The same for an import. Only an upload closes slots in this way.
+    func decideClosure(of request: inout ImportRequest, asked: Bool?) {
+        guard let slots = request.upload?.slots else { return }
+        let kind = Job.Kind.keyImport(request)
+        request.closesSlots = asked ?? closesByDefault(slots, for: kind)
+        request.startsOver = request.closesSlots && startsOver(kind, in: slots)
     }
 
-    /// Whether a restore may take over closed slots without being told to. It would open them in
-    /// the end, so it must bring the keys for which they wait. If it may not, it closes nothing,
-    /// and the log refuses it with the advice to set `close_slots`.
-    private func mayTakeOver(_ slots: SlotSet, for kind: Job.Kind, isFiltered: Bool) -> Bool {
-        closures(of: slots).allSatisfy {
-            $0.mode == .all && (!isFiltered || jobs[$0.id]?.kind.isSameRestore(as: kind) == true)
+    /// A restore would open closed slots in the end. So it takes them over by default only from a
+    /// restore of the same source whose keys it brings. Otherwise it closes nothing, and the log
+    /// refuses it with the advice to set `close_slots`.
+    private func closesByDefault(_ slots: SlotSet, for kind: Job.Kind) -> Bool {
+        guard kind.needsEmptySlots else { return false }
+        let planned = Job(id: JobID(high: 0, low: 0), kind: kind, createdAt: 0, createdBy: "")
+        let isPartial = planned.restoreRequest?.isOfPartialBackup == true
+        return closures(of: slots).allSatisfy { closure in
+            guard let former = jobs[closure.id], !former.isStepOfRecovery else { return false }
+            return former.kind.isSameRestore(as: kind) || !isPartial && planned.covers(former)
         }
     }
 
-    /// The unfinished attempt at the same restore that may have written keys; nil if there is none.
+    /// Below feature level 8 the log cannot record this, and the job relies on its plan's count.
+    private func startsOver(_ kind: Job.Kind, in slots: SlotSet) -> Bool {
+        featureLevel != .seventh && interruptedAttempt(at: kind) != nil
+            && attempt(resumedBy: kind, in: slots) == nil
+    }
+
+    /// The unfinished attempt at the same restore that may have written keys; nil if there is none,
+    /// or if a later one has started over.
     ///
     /// - Parameter current: The job of `kind`, if it has started.
     private func interruptedAttempt(at kind: Job.Kind, before current: JobID? = nil) -> Job? {
-        unfinishedRestores(without: current).first { job in
-            guard job.kind.isSameRestore(as: kind) else { return false }
-            guard job.importRequest != nil else {
-                return jobRecords.archiveJobs[job.id]?.isWriting == true
-            }
-            // A cancelled upload has lost its phase, but has logged its count of keys.
-            return job.copyPhase == .copying || copyRecord(of: job.id).keyCount > 0
+        for job in unfinishedRestores(without: current) where job.kind.isSameRestore(as: kind) {
+            if mayHaveWritten(job) { return job }
+            if job.startsOver { return nil }
         }
+        return nil
+    }
+
+    private func mayHaveWritten(_ job: Job) -> Bool {
+        if job.importRequest == nil { return jobRecords.archiveJobs[job.id]?.isWriting == true }
+        // A cancelled upload has lost its phase, but has logged its count of keys.
+        return job.copyPhase == .copying || copyRecord(of: job.id).keyCount > 0
     }
 
     /// The unfinished attempt at the same restore that has written all keys of these slots, because
@@ -80,7 +102,7 @@ extension ClusterState {
     /// resumes an attempt has none, because its plan has checked that no client had access since.
     fileprivate func slotsToCount(for job: Job) -> SlotSet? {
         guard job.kind.needsEmptySlots,
-            interruptedAttempt(at: job.kind, before: job.id) == nil
+            job.startsOver || interruptedAttempt(at: job.kind, before: job.id) == nil
         else { return nil }
         return closures[job.id]?.slots
     }

@@ -368,8 +368,8 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
     /// Beta. Closes the restored slots, or the restored database, to clients until the restore has
     /// succeeded. If it fails or is cancelled, they stay closed. Defaults to true if `on_conflict`
     /// is `refuse`, and otherwise to false. Set it to take over slots that an earlier operation has
-    /// left closed; only a restore with `refuse` that repeats that operation, or has no `pattern`
-    /// or `keys`, does so by default.
+    /// left closed; only a restore with `refuse` that brings all keys of that operation from the
+    /// same cluster does so by default.
     public var close_slots: Bool?
     /// Restores only keys in these slots, and only these slots must be empty. Both the archive and
     /// this cluster must use the keyspace `slots`. Defaults to all slots.

@@ -2236,8 +2236,8 @@ public struct UploadDocument: Codable, Hashable, Sendable {
     public var keep_existing: Bool?
     /// Beta. Closes the `slots` to clients until the import has succeeded. If it fails or is
     /// cancelled, they stay closed. Defaults to true unless you set `merge`. Set it to take over
-    /// slots that an earlier operation has left closed; only an upload without `merge` that repeats
-    /// that operation, or has all keys of a backup, does so by default.
+    /// slots that an earlier operation has left closed; only an upload without `merge` that brings
+    /// all keys of that operation from the same files does so by default.
     public var close_slots: Bool?
     /// Beta. Some keys of the files, up to 256 KiB in total. A dry run looks them up, and lists
     /// some of those that would be overwritten in `replaced_keys`. Ignored otherwise.
