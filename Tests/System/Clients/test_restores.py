@@ -9,7 +9,7 @@ import pytest
 
 from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.processes import Repeater, entered, wait_until
-from Tests.System.Support.resp import Refusal, Router, slot_of
+from Tests.System.Support.resp import SLOTS, Refusal, Router, slot_of
 from Tests.System.Support.tools import Failure, report
 
 STORED = 1_000
@@ -18,12 +18,23 @@ CLOSED = ("TRYAGAIN", "LOADING")
 WAYS = ("directory", "backup", "point")
 
 
+class OneShard:
+    """Routes all keys to the primary of a cluster with databases, which has no CLUSTER SLOTS."""
+
+    def __init__(self, cluster):
+        self.primary = next(node for node in cluster.nodes if node.ask("ROLE")[0] == b"master")
+
+    def owners(self):
+        return [self.primary] * SLOTS
+
+
 class Saved:
     """The counters, saved in every way."""
 
-    def __init__(self, cluster, directory):
+    def __init__(self, cluster, routes, directory):
         self.cluster = cluster
-        self.router = Router(cluster)
+        self.router = Router(routes)
+        self.primaries = set(self.router.owners)
         self.router(("SET", key, STORED) for key in COUNTERS)
         wait_until(lambda: cluster.get("/v1/archive")["windows"], "a restorable window", 60)
         cluster.emberctl("backup", "create", directory)
@@ -33,7 +44,7 @@ class Saved:
                         "point": ["--point", "saved"]}
 
     def flush(self):
-        for node in self.cluster.primaries():
+        for node in self.primaries:
             node.ask("FLUSHALL")
 
     def restore(self, way, *options):
@@ -48,7 +59,8 @@ def saved(request, tmp_path):
     shape = (3, 0) if request.param == "slots" else (1, 1)
     (tmp_path / "archive").mkdir()
     with Cluster(*shape, keyspace=request.param, archive_url=tmp_path / "archive") as cluster:
-        yield Saved(cluster, tmp_path / "saved")
+        routes = cluster if request.param == "slots" else OneShard(cluster)
+        yield Saved(cluster, routes, tmp_path / "saved")
 
 
 class Application(Repeater):
@@ -71,16 +83,16 @@ class Application(Repeater):
             self.increments[key] += 1
 
 
-def applications(cluster):
-    owners = cluster.owners()
+def applications(saved):
+    owners = saved.router.owners
     return [Application(node, [key for key in COUNTERS if owners[slot_of(key)] is node])
-            for node in cluster.primaries()]
+            for node in saved.primaries]
 
 
 def test_a_counter_has_its_stored_value_plus_the_acknowledged_increments(saved):
     for way in WAYS:
         saved.flush()
-        clients = applications(saved.cluster)
+        clients = applications(saved)
         with entered(clients):
             saved.restore(way)
             wait_until(lambda clients=clients: all(len(each.increments) > 100 for each in clients),
@@ -94,7 +106,7 @@ def lose_the_race(saved, way):
     """Repeats the restore while a key comes and goes, until the plan misses the key and the second
     count finds it. Returns the error."""
     key = COUNTERS[0]
-    node = saved.cluster.owners()[slot_of(key)]
+    node = saved.router.owners[slot_of(key)]
     with node.connect() as connection:
         def flicker():
             connection.attempt("SET", key, 1)
@@ -119,7 +131,7 @@ def test_a_restore_that_finds_keys_of_a_client_writes_nothing_and_opens_the_slot
         assert "--on-conflict keep" in lose_the_race(saved, way)
         cluster.wait()
         assert not cluster.get("/v1/cluster/findings?code=slots_closed")["findings"]
-        assert sum(node.ask("DBSIZE") for node in cluster.primaries()) <= 1
+        assert sum(node.ask("DBSIZE") for node in saved.primaries) <= 1
         saved.restore(way, "--on-conflict", "keep")
         assert saved.values()[1:] == [STORED] * (len(COUNTERS) - 1)
         assert not cluster.get("/v1/cluster/findings?code=restore_unfinished")["findings"]
