@@ -57,6 +57,7 @@ import Testing
         ([:], virtual + "\nendpoint_url = https://h:1", "https://b.h:1"),
         ([:], virtual + "\nendpoint_url = http://127.0.0.1:1", "http://127.0.0.1:1/b"),
         ([:], "  region = r\r\n  ; note\r\n  Endpoint_URL: http://h\r\n", "http://h/b"),
+        ([:], "credential_process = a\n  --b\nendpoint_url = http://h", "http://h/b"),
         ([:], "[DEFAULT]\nendpoint_url = http://h", "http://h/b"),
         ([:], "services = a b\n[services  \"a b\"]\ns3=\n endpoint_url=http://h", "http://h/b"),
     ]
@@ -164,5 +165,6 @@ import Testing
         #expect(throws: ArchiveError.self) { try early.confirm(with: .success(late)) }
         try early.confirm(with: .success(settings([:], "region = eu-west-1").profile))
         try address([:], "", LocationOptions(endpoint: "http://h")).confirm(with: missing)
+        try address(["AWS_ENDPOINT_URL": "http://h"], "").confirm(with: missing)
     }
 }

@@ -34,8 +34,8 @@ struct AWSFile {
     ///   endpoint. The error does not quote the line, which may have a secret.
     init(_ text: String, at path: String) throws(ArchiveError) {
         var title: String?
-        // The latest setting without a value. Lines that are indented further belong to it.
-        var parent: (name: String, indent: Int)?
+        // The latest setting that is not nested. Lines that are indented further may belong to it.
+        var outer: (name: String, indent: Int, hasValue: Bool)?
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         for (number, whole) in zip(1..., lines) {
             let line = whole.trimmed
@@ -44,21 +44,24 @@ struct AWSFile {
                 let name = Self.title(line[..<end].dropFirst())
                 sections[name] = sections[name] ?? [:]
                 title = name
-                parent = nil
+                outer = nil
                 continue
             }
+            let indent = whole.prefix(while: \.isWhitespace).count
+            let parent = outer.flatMap { indent > $0.indent ? $0 : nil }
             guard let title, let sign = line.firstIndex(where: { $0 == "=" || $0 == ":" }) else {
+                // A long value goes on here. None of the settings that a node reads has one.
+                if parent?.hasValue == true { continue }
                 throw .unavailable(
                     "\(path), line \(number): expected [SECTION], or NAME = VALUE in a section")
             }
             let name = line[..<sign].trimmed.lowercased()
             let value = line[sign...].dropFirst().trimmed
-            let indent = whole.prefix(while: \.isWhitespace).count
-            if let parent, indent > parent.indent {
+            if let parent, !parent.hasValue {
                 sections[title]?["\(parent.name).\(name)"] = value
             } else {
                 sections[title]?[name] = value
-                parent = value.isEmpty ? (name, indent) : nil
+                outer = (name, indent, !value.isEmpty)
             }
         }
     }

@@ -60,6 +60,12 @@ struct BucketAddress: Sendable {
     /// come to name another server must not be used with this one.
     func confirm(with profile: Result<AWSProfile, ArchiveError>) throws(ArchiveError) {
         guard options.endpoint == nil else { return }
+        if case .failure = profile {
+            // A variable comes before the profile, so it needs none to name the server.
+            let aws = AWSSettings(
+                environment: AWSEnvironment(options.environment), profile: AWSProfile())
+            if try aws.endpoint(of: "s3") != nil { return }
+        }
         var pinned = options
         pinned.region = region
         let present = try BucketAddress(url, options: pinned, profile: profile.get())
