@@ -187,7 +187,11 @@ struct AWSSettings {
     private func url(_ setting: Setting) throws(ArchiveError) -> ServerURL {
         // The value is not repeated, because it may have a password.
         guard let url = ServerURL(setting.value) else {
-            throw .refused("\(setting.name) must be a URL such as https://HOST:PORT")
+            throw .refused(
+                """
+                \(setting.name) must be a URL such as https://HOST:PORT, without quotes or a \
+                comment
+                """)
         }
         return url
     }
