@@ -86,6 +86,16 @@ import Testing
         #expect(try leftOut(in: shard(0..<16_384, keyCount: 200)) == [])
     }
 
+    @Test func `one missing shard of ten shows in unmarked files with many keys`() {
+        var coverage = SlotCoverage()
+        for number in 0..<2_000 {
+            let key = ImportedKey(Array("key:\(number)".utf8), payload: nil)
+            if key.slot.index >= 1_638 { coverage.add(key) }
+        }
+        coverage.endFile(isOfClusterNode: false)
+        #expect(coverage.missingShards != nil)
+    }
+
     @Test func `a restore may upload some slots only`() throws {
         let file = shard(0..<5_461, keyCount: 1_000, isMarked: false)
         #expect(try leftOut(in: SourceStream(files: file.count), file) == [])

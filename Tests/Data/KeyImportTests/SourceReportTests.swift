@@ -48,13 +48,15 @@ import Testing
             let node = Reply.list([
                 text(endpoint), .integer(1), text("aa"), .list([text(others), text("x")]),
             ])
+            let slots = Reply.list([.list([.integer(0), .integer(16_383), node])])
+            let type = try #require(EndpointType(slots: slots))
             var found = try report(1, "role:master")
             try found.add(
                 nodes: """
                     aa 10.0.0.1:1@11,one myself,master - 0 1 2 connected 0-16383
                     bb 10.0.0.2:2@12,two,shard-id=7 master - 0 1 3 connected
                     cc 10.0.0.3:3@13,,shard-id=8 slave aa 0 1 2 connected
-                    """, slots: .list([.list([.integer(0), .integer(16_383), node])]))
+                    """, type: type)
             return found.nodes.compactMap(\.address)
         }
         #expect(try addresses("one", others: "ip").map(\.host) == ["one", "two", "10.0.0.3"])
@@ -62,6 +64,16 @@ import Testing
         let plain = try addresses("10.0.0.1", others: "hostname")
         #expect(plain.map(\.announcedName) == ["one", "two", nil])
         #expect(plain.first == ImportAddress(host: "10.0.0.1", port: 1))
+    }
+
+    @Test func `nodes that share their endpoint are reached at their IP addresses`() throws {
+        var found = try report(1, "role:master")
+        try found.add(
+            nodes: """
+                aa 10.0.0.1:1@11 myself,master - 0 1 2 connected 0-100
+                bb 10.0.0.2:1@11 master - 0 1 3 connected 101-16383
+                """, type: .askedHost)
+        #expect(found.nodes.map(\.address?.host) == ["10.0.0.1", "10.0.0.2"])
     }
 
     @Test func `the error of a job says why a server was not reached`() {

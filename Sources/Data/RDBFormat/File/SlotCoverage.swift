@@ -9,8 +9,12 @@ import EmberCluster
 package struct SlotCoverage: Sendable {
     /// The highest probability with which random names may leave a run that counts as a shard.
     private static let chanceLimit = 1e-9
-    /// Files that do not say where they come from need keys in so many slots, and a run so long.
-    private static let unmarkedMinimum = (usedCount: 256, runLength: HashSlot.count / 4)
+    /// Files that do not say where they come from must also meet one of these pairs. Fewer names
+    /// with a running number leave longer runs than random names do.
+    private static let unmarkedMinima = [
+        (usedCount: 256, runLength: 4_096), (usedCount: 1_024, runLength: 1_024),
+        (usedCount: 4_096, runLength: 128),
+    ]
 
     private var used = SlotSet()
     private var fileCount = 0
@@ -41,8 +45,9 @@ package struct SlotCoverage: Sendable {
     private func isShard(runLength: Int) -> Bool {
         let usedCount = used.count
         guard isOfCluster else {
-            let minimum = Self.unmarkedMinimum
-            return usedCount >= minimum.usedCount && runLength >= minimum.runLength
+            return Self.unmarkedMinima.contains {
+                usedCount >= $0.usedCount && runLength >= $0.runLength
+            }
         }
         // Most clusters have several shards, so a single file must show that it is the whole.
         if fileCount == 1, runLength >= HashSlot.count / 2 { return true }

@@ -14,8 +14,7 @@ final class ForeignClient: Sendable {
     /// Connections of earlier rounds that nobody uses now.
     private let idle = Mutex<[ImportAddress: Conversation]>([:])
 
-    /// The nodes that have refused `CLUSTER SLOTS`. Asking again would fill their ACL log.
-    private let withoutSlots = Mutex<Set<ImportAddress>>([])
+    private let endpointTypes = Mutex<[ImportAddress: EndpointType]>([:])
 
     /// A silent node delays a round by so much.
     static let pollTimeout = Duration.seconds(2)
@@ -125,28 +124,29 @@ final class ForeignClient: Sendable {
                 of: address, info: await conversation.ask("INFO").text ?? "")
             if report.isCluster {
                 let nodes = try await conversation.ask("CLUSTER", "NODES").text ?? ""
-                let slots = try await self.slots(of: report, conversation)
-                try report.add(nodes: nodes, slots: slots)
+                let type = try await self.endpointType(of: report, conversation)
+                try report.add(nodes: nodes, type: type)
             }
             return report
         }
     }
 
-    /// The reply to `CLUSTER SLOTS`; nil if the node refuses it, or if it says nothing new.
-    private func slots(
+    /// Asks each node once, because `CLUSTER SLOTS` is slow if the slots are fragmented.
+    private func endpointType(
         of node: SourceReport, _ conversation: Conversation
-    ) async throws(ImportError) -> Reply? {
+    ) async throws(ImportError) -> EndpointType {
+        guard node.hasEndpointTypes else { return .ip }
         let address = node.address
-        guard node.hasEndpointTypes, !withoutSlots.withLock({ $0.contains(address) }) else {
-            return nil
-        }
+        if let known = endpointTypes.withLock({ $0[address] }) { return known }
+        let type: EndpointType?
         do throws(ImportError) {
-            return try await conversation.ask("CLUSTER", "SLOTS")
+            type = EndpointType(slots: try await conversation.ask("CLUSTER", "SLOTS"))
         } catch {
             guard case .refused = error else { throw error }
-            withoutSlots.withLock { _ = $0.insert(address) }
-            return nil
+            type = .ip
         }
+        endpointTypes.withLock { $0[address] = type }
+        return type ?? .ip
     }
 
     private func report(
