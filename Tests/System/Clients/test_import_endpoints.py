@@ -8,7 +8,7 @@ import pytest
 from Tests.System.Clients.test_import_managed import program
 from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.processes import HOST, free_ports, wait_until
-from Tests.System.Support.servers import Peer, credentials
+from Tests.System.Support.servers import Peer, Problem, credentials
 from Tests.System.Support.tools import Failure, run
 
 # The servers do not listen at this address.
@@ -76,5 +76,5 @@ def test_a_tls_error_names_the_option_that_fixes_it(option, protocol):
             with pytest.raises(Failure, match=option) as refusal:
                 cluster.emberctl(command, tls_address(peer), "--tls", "--yes")
             assert "hint:" not in str(refusal.value)
-        with pytest.raises(Failure, match=option):
+        with pytest.raises(Problem, match=option):
             cluster.operate("/v1/imports", {"source": tls_address(peer), "tls": True})

@@ -11,7 +11,7 @@ import pytest
 from Tests.System.Clients.test_import_managed import program
 from Tests.System.Support.cluster import Cluster, PeerCluster
 from Tests.System.Support.processes import wait_until
-from Tests.System.Support.servers import Peer
+from Tests.System.Support.servers import Peer, Problem
 from Tests.System.Support.tools import Failure
 
 SERVERS = ["Redis 7", "Redis 8", "Valkey"]
@@ -43,7 +43,7 @@ def test_the_base_of_an_append_only_log_is_refused(name):
                             "a new base", 30)
         source.ask("SET", "balance", 5)
         expect_refusal(cluster, base, "is the base of an append-only log")
-        with pytest.raises(Failure, match="is the base of an append-only log"):
+        with pytest.raises(Problem, match="is the base of an append-only log"):
             cluster.operate("/v1/imports", {"file": "theirs.rdb", "merge": True})
         import_files(cluster, [base], "--partial", "--merge")
         assert cluster.nodes[0].ask("GET", "balance") == b"100"

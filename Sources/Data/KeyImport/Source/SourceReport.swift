@@ -227,13 +227,16 @@ package struct SourceReport: Sendable {
     package var hasEndpointTypes: Bool { version >= (7, 0) && emberNode == nil }
 
     /// Adds the reply to `CLUSTER NODES`.
-    ///
-    /// - Parameter slots: The reply to `CLUSTER SLOTS`. Without one, nodes have their IP addresses.
-    package mutating func add(nodes text: String, slots: Reply? = nil) throws(ImportError) {
-        let type = slots.map { EndpointType(slots: $0) } ?? .ip
+    package mutating func add(
+        nodes text: String, type: EndpointType = .ip
+    ) throws(ImportError) {
         let lines = text.split(whereSeparator: \.isNewline)
         guard lines.count <= Self.nodeLimit else { throw .protocolBroken }
+        nodes = []
         for line in lines { nodes.append(try node(line.split(separator: " "), type)) }
+        // Behind one port of a load balancer, only their IP addresses tell the nodes apart.
+        let addresses = nodes.compactMap(\.address)
+        if type != .ip, Set(addresses).count < addresses.count { try add(nodes: text) }
     }
 
     /// Where clients reach a node.
