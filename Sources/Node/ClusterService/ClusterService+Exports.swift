@@ -160,8 +160,11 @@ extension ClusterService {
         }
         let reason = ImportError.targetNotEmpty(
             keyCount: survey.targetKeyCount, libraryCount: survey.targetLibraryCount)
+        let message =
+            survey.targetKeyCount + survey.targetLibraryCount > 0
+            ? "\(reason)" : "the target is empty, but the export would delete what clients write there"
         return .blocked([
-            Blocker(code: .losesKeys, subject: subject, message: "\(reason)", isOverridable: true)
+            Blocker(code: .losesKeys, subject: subject, message: message, isOverridable: true)
         ])
     }
 

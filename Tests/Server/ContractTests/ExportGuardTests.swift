@@ -45,6 +45,20 @@ import Testing
         }
     }
 
+    @Test(arguments: [Job.Status.failed(.notReady("its node has restarted")), .cancelled])
+    func `an empty restart is reported for more than a day after an export has failed`(
+        status: Job.Status
+    ) async throws {
+        try await RunningAPI.run { api in
+            _ = startExport(in: api).provoke(.shardRestartedEmpty)
+            api.cluster.apply(.endJob(job, status, at: StubCluster.created))
+            let view = api.cluster.published.view
+            let rules = FindingRules(
+                view, ClusterSummary(view), wallTime: StubCluster.created + 3 * 86_400_000)
+            #expect(rules.findings(.shardRestartedEmpty).isEmpty == (status == .cancelled))
+        }
+    }
+
     @Test(arguments: [Finding.Code.shardRestartedEmpty, .slotsEmptied], [false, true])
     func `after a loss of keys, the override overwrites no target until the loss is accepted`(
         code: Finding.Code, isHalted: Bool

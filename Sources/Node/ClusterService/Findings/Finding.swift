@@ -153,7 +153,8 @@ package struct Finding: Hashable, Sendable {
         /// A shard has lost its keys because its new primary started empty, for example after a
         /// restart with `--persistence none` when no replica could take over. The finding ends when
         /// the slots have been restored to an earlier time, when an admin dismisses the finding, or
-        /// after a day.
+        /// after a day. It outlasts that day if the latest export began earlier, and has failed or
+        /// is halted.
         case shardRestartedEmpty = "shard_restarted_empty"
         /// A failover or a restart has lost acknowledged writes of a shard, or may have. That can
         /// happen with `async` durability, after a power failure without fsync, and in an `unsafe`

@@ -46,7 +46,7 @@ extension FindingRules {
     var shardsRestartedEmpty: [Finding] {
         let latest = Dictionary(state.emptyRestarts.map { ($0.shard, $0.id) }) { max($0, $1) }
         return state.emptyRestarts.filter { restart in
-            latest[restart.shard] == restart.id && restart.time > wallTime - Self.lossMemory
+            latest[restart.shard] == restart.id && isReported(lossAt: restart.time)
                 && !restart.slots.subtracting(state.slotsRestored(afterLossAt: restart.time))
                     .isEmpty
         }.map(finding)

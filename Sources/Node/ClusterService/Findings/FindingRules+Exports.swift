@@ -50,7 +50,7 @@ extension FindingRules {
             method: "POST", path: "/v1/operations/\(job.id)/cancel")
         let otherwise =
             lossOfKeys.map { "do not resume it, because \($0.evidence)" }
-            ?? "otherwise resume it with 'emberctl operation resume \(job.id)'"
+            ?? "otherwise run 'emberctl operation resume \(job.id) --override loses_keys'"
         return [
             Finding(
                 .exportHalted, of: "operation:\(job.id)",
@@ -77,13 +77,21 @@ extension FindingRules {
         (findings(.shardRestartedEmpty) + findings(.slotsEmptied)).first
     }
 
+    /// Whether a loss of keys at this time is still reported. It outlasts the usual day while the
+    /// latest export is older and has failed or still runs, because the finding guards its target.
+    func isReported(lossAt time: Int64) -> Bool {
+        guard time <= wallTime - Self.lossMemory else { return true }
+        guard let export = state.latestExport, export.createdAt <= time else { return false }
+        return export.status != .succeeded && export.status != .cancelled
+    }
+
     /// Findings for lost shards whose keys an operator has given up, if another server may still
     /// have these keys.
     var shardsRecoveredEmpty: [Finding] {
         guard state.hasCopyElsewhere else { return [] }
         return state.jobs.compactMap { job -> Finding? in
             guard let request = job.recoveryRequest, request.source == .empty,
-                job.status == .succeeded, job.createdAt > wallTime - Self.lossMemory,
+                job.status == .succeeded, isReported(lossAt: job.createdAt),
                 !request.slots.subtracting(state.slotsRestored(afterLossAt: job.createdAt)).isEmpty
             else { return nil }
             return Finding(
