@@ -153,8 +153,8 @@ struct ReadinessCheck {
         guard let kind = OperationKind(rawValue: operation.kind) else { return !allowsOperations }
         // A script that holds a maintenance would otherwise wait for itself.
         guard kind != .maintenance else { return false }
-        // An export follows the cluster for as long as the way back is wanted.
-        guard kind != .keyExport || operation.phase != "following" else { return false }
+        // An export stays in these phases until an operator acts.
+        if kind == .keyExport, ["following", "halted"].contains(operation.phase) { return false }
         return !allowsOperations || Self.membershipKinds.contains(kind)
     }
 

@@ -7,7 +7,7 @@ struct WaitCommand: ParsableCommand {
         discussion: """
             A cluster is stable when all members are alive and have applied all changes, the set \
             of Raft voters is complete, the replicas are in sync, the primaries hold their leases, \
-            and no operation is running. An export that follows the cluster does not count. The \
+            and no operation is running. An export that follows or is halted does not count. The \
             command also waits for nodes that have not started yet. On timeout it exits with 6 and \
             lists the unmet conditions.
             """)
