@@ -162,7 +162,8 @@ extension ClusterService {
             keyCount: survey.targetKeyCount, libraryCount: survey.targetLibraryCount)
         let message =
             survey.targetKeyCount + survey.targetLibraryCount > 0
-            ? "\(reason)" : "the target is empty, but the export would delete what clients write there"
+            ? "\(reason)"
+            : "the target is empty, but the export would delete what clients write there"
         return .blocked([
             Blocker(code: .losesKeys, subject: subject, message: message, isOverridable: true)
         ])
