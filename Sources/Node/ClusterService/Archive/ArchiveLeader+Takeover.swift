@@ -15,10 +15,26 @@ extension ArchiveLeader {
             let message = "a quorum recovery has interrupted this backup; create a new backup"
             try await service.end(job, .failed(.unsupported(message)))
         }
+        try await catchUp(&catalog, in: state)
         // Unlike after a reset, the catalog already has this log's requests up to its index.
         let appliedIndex = catalog.appliedIndex
         catalog.adopt(after: state.archive.summary.manifest, at: service.wallMilliseconds())
         catalog.appliedIndex = appliedIndex
+    }
+
+    /// Reads the manifests that the other side has written since the search for the last one. That
+    /// search takes many requests, so with a distant bucket its result would always be outdated.
+    private func catchUp(_ catalog: inout Catalog, in state: ClusterState) async throws(ArchiveError) {
+        let location = try service.requireArchive().location
+        for _ in 0..<Catalog.keptManifestCount {
+            let number = catalog.number + 1
+            guard try await location.store.presence(of: catalog.names.manifest(number)) == .present
+            else { return }
+            catalog = try await location.catalog(of: state.id, number: number)
+            guard state.mayTakeOver(catalog) else {
+                throw .interrupted("another leader has taken the archive over")
+            }
+        }
     }
 
     /// Whether the next round begins without the usual pause. If a takeover waited after losing the
