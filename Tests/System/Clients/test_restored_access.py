@@ -59,7 +59,7 @@ def test_users_of_an_older_moment_come_back_disabled(lost, source):
         assert cluster.nodes[0].ask("GET", "key") == b"1"
         if source != "directory":
             assert "These users are disabled, and have no tokens: app, gone" in output
-        cluster.emberctl("user", "set", "app", "--enable", "--yes")
+        cluster.emberctl("user", "update", "app", "--enable", "--yes")
         assert logins(cluster) == ([("app", "old")], [])
 
 

@@ -121,8 +121,9 @@ def await_archive(node):
         windows = node.get("/v1/archive")["windows"]
         return datetime.datetime.fromisoformat(windows[-1]["end_at"]).timestamp() if windows else 0
 
-    now = time.time()
-    wait_until(lambda: archived_until() > now, "the window reaches the present", 60)
+    # Each shard is restored to its last timestamp before a time, and timestamps are 0.1 s apart.
+    goal = time.time() + 1
+    wait_until(lambda: archived_until() > goal, "the window reaches the present", 60)
 
 
 def test_the_survivors_take_the_archive_from_the_side_that_was_cut_off(tmp_path):

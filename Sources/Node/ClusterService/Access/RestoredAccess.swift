@@ -54,6 +54,11 @@ struct RestoredAccess {
         }
     }
 
+    /// Whether a user or a token does not come back as it was.
+    var withholdsCredentials: Bool {
+        !disabledUsers.isEmpty || !unchangedUsers.isEmpty || !omittedTokens.isEmpty
+    }
+
     /// Names all that does not come back as it was. The lists are never cut short.
     var warnings: [ChangePlan.Warning] {
         let option = "set revive_credentials (emberctl: --revive-credentials)"
@@ -62,7 +67,7 @@ struct RestoredAccess {
             let message = """
                 these users come back disabled, because their credentials may have been revoked \
                 since: \(disabledUsers.map(\.nameWithRole).joined(separator: ", ")); enable each \
-                one afterwards (emberctl user set NAME --enable), or \(option)
+                one afterwards (emberctl user update NAME --enable), or \(option)
                 """
             warnings.append(.risk(message))
         }

@@ -24,7 +24,9 @@ extension ArchiveLeader {
 
     /// Reads the manifests that the other side has written since the search for the last one. That
     /// search takes many requests, so with a distant bucket its result would always be outdated.
-    private func catchUp(_ catalog: inout Catalog, in state: ClusterState) async throws(ArchiveError) {
+    private func catchUp(_ catalog: inout Catalog, in state: ClusterState)
+        async throws(ArchiveError)
+    {
         let location = try service.requireArchive().location
         for _ in 0..<Catalog.keptManifestCount {
             let number = catalog.number + 1

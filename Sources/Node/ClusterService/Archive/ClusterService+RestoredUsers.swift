@@ -38,11 +38,26 @@ extension ClusterService {
         let (saved, wasClosed) = try await savedState(of: request.reading)
         request.keptToken = tokenOfCaller(replacedBy: saved, in: state)
         let trusted = try await trustedAccess(for: request, saved: saved)
+        let restored = restoredAccess(of: saved, wasClosed: wasClosed, trusting: trusted, in: state)
+        if restored.withholdsCredentials, state.featureLevel == .seventh {
+            try await requireNoOldLeader()
+        }
         var named = request
-        named.disabledUsers = restoredAccess(
-            of: saved, wasClosed: wasClosed, trusting: trusted, in: state
-        ).disabledUsers.map(\.name)
+        named.disabledUsers = restored.disabledUsers.map(\.name)
         // At level 7 the log cannot hold the names. The users are disabled all the same.
         if ArchiveRequest(.restore(named)).level <= state.featureLevel { request = named }
+    }
+
+    /// The leader restores the users, and a leader of release 0.8.0 revives all credentials.
+    private func requireNoOldLeader() async throws(ClusterError) {
+        let old = try await levelStatus().heldBackBy.first {
+            $0.level == FeatureLevel.seventh.number
+        }
+        guard let old else { return }
+        throw .unsupported(
+            """
+            node \(old.node.short) runs release 0.8.0, which would revive revoked credentials; \
+            upgrade all nodes first, or restore without the users (emberctl: --skip users)
+            """)
     }
 }

@@ -14,7 +14,7 @@ struct CredentialOptions: ParsableArguments {
         guard let users, !users.isEmpty else { return [] }
         return [
             "These users are disabled, and have no tokens: \(users.joined(separator: ", "))",
-            "  Enable one that is still valid:  emberctl user set NAME --enable",
+            "  Enable one that is still valid:  emberctl user update NAME --enable",
         ]
     }
 }
