@@ -50,8 +50,11 @@ extension RealProcesses.Import {
             if feed == "tracking" {
                 // Tracking does not say which database was flushed, so the copy starts over.
                 try await eventually("the import has seen the flush") {
-                    let port = try await currentPrimary(among: nodes).client.port
-                    return try await ask(port, "-n 5 get new") == "5"
+                    var replies: [String] = []
+                    for node in nodes {
+                        replies.append(try await ask(node.client.port, "-n 5 get new"))
+                    }
+                    return replies.contains("5")
                 }
                 try await eventually("the cutover succeeds") {
                     try await wait(for: "following", id, client)

@@ -95,6 +95,9 @@ def test_the_source_answers_as_it_does_without_an_import(cluster, name, options)
         copy = Import(cluster, {"source": primary.address} | options).following()
         assert copy.get()["import"]["feed"] == options.get("feed", "tracking")
         assert observe(primary, replica, bool(options)) == expected
+        if not options:
+            # Until then, the write could arrive through the former primary.
+            wait_until(lambda: replica.info("clients")["tracking_clients"], "the feed moves", 30)
         replica.ask("SET", "last", 1)
         wait_until(lambda: cluster.nodes[0].ask("EXISTS", "last"), "the new primary is read", 60)
         copy.following().cut_over()
