@@ -9,6 +9,8 @@ extension ImportSession {
     private static let restLimit = Duration.seconds(1)
     /// A replication stream that is only so far behind its source counts as read.
     private static let streamLagLimit: Int64 = 256 << 10
+    /// Tracking shows only once a second that it has named all changes.
+    private static let trackingLagLimit = Duration.milliseconds(2_500)
     /// With a replication stream, a large value usually needs one more read, and its commands are
     /// forwarded from then on. So it gets this long before it is held back.
     private static let forwardingDelay = Duration.seconds(10)
@@ -69,15 +71,17 @@ extension ImportSession {
         return names
     }
 
-    /// Tracking sends each name at once. The other feeds have a position that can fall behind.
+    /// Whether the source may have many changes that its feed has not named yet, such as a burst
+    /// just before the cutover.
     private func hasUnreadChanges(_ number: Int) -> Bool {
         let source = sources[number]
         guard !source.isRetired else { return false }
-        guard export == nil else {
+        guard source.stream != nil else {
             guard let catchUp = drainState.catchUp, let named = catchUp.namedUntil[number] else {
                 return true
             }
-            return named < catchUp.start || named.duration(to: time.instant) > Self.restLimit
+            let limit = export == nil ? Self.trackingLagLimit : Self.restLimit
+            return named < catchUp.start || named.duration(to: time.instant) > limit
         }
         if Int64(source.stream?.unreadByteCount ?? 0) > Self.streamLagLimit { return true }
         guard let offset = source.stream?.position?.offset, let address = source.address,
