@@ -37,9 +37,11 @@ import Testing
     }
 
     /// Requests one cutover. Until its end, clients write whenever they can.
-    private func cutOver(_ world: ImportWorld, write: () -> Void = {}) throws -> Outcome {
+    private func cutOver(_ world: ImportWorld, verifies: Bool = false, write: () -> Void = {})
+        throws -> Outcome
+    {
         var outcome = Outcome()
-        world.requestCutover()
+        world.requestCutover(CutoverOptions(verifies: verifies))
         while world.job.status == .running,
             [.cuttingOver, .finishing].contains(world.job.copyPhase)
         {
@@ -106,6 +108,18 @@ import Testing
         #expect(world.blocker.contains("writes were not stopped"), "\(world.blocker)")
         #expect(world.blocker.contains("which takes about"), "\(world.blocker)")
         try world.cutOver()
+    }
+
+    @Test(arguments: Kind.allCases)
+    func `a cutover that compares all values accepts a longer rest`(kind: Kind) throws {
+        let world = try ImportWorld.following(kind.setup)
+        limitTarget(of: world, toBytesPerSecond: 50_000)
+        for key in 1...20 { world.source.set("{0}k\(key)", to: "large") }
+        let outcome = try cutOver(world, verifies: true) {
+            if world.chance(5) { change(world, oneOf: 20, to: "large") }
+        }
+        #expect(world.job.status == .succeeded, "\(world.summary)")
+        #expect(outcome.stoppedTime > 2_500 && outcome.stoppedTime < 35_000, "\(world.summary)")
     }
 
     /// The value takes the target 2.5 s.

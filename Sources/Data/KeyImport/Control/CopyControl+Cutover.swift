@@ -84,6 +84,9 @@ extension CopyControl {
     private static let catchUpLimit = Duration.seconds(60)
     /// A shorter wait is usual, and is not shown as a blocker.
     private static let catchUpReportDelay = Duration.seconds(1)
+    /// A comparison of all values stops the writers for as long as a whole copy takes. So such a
+    /// cutover accepts a longer rest once it has waited for this time.
+    private static let longPauseDelay = Duration.seconds(10)
     private static let catchUpInterval = Duration.milliseconds(100)
     /// A round waits so long for servers that are failing over.
     private static let blockerLimit = Duration.seconds(10)
@@ -151,7 +154,8 @@ extension CopyControl {
         }
         if let start = session.drainState.catchUp?.start {
             self.cutover?.deadline = time.instant.advanced(by: Self.timeLimit)
-            if let rest = session.checkCatchUp() {
+            let isLong = cutover.verifies && start.duration(to: time.instant) >= Self.longPauseDelay
+            if let rest = session.checkCatchUp(allowsLongPause: isLong) {
                 return awaitCatchUp(rest, since: start, session)
             }
             session.progress.cutoverWait = nil
@@ -168,7 +172,8 @@ extension CopyControl {
         let waited = start.duration(to: time.instant)
         guard waited < Self.catchUpLimit else {
             let advice =
-                "slow down the clients that change many keys or large values, and try again"
+                "slow down the clients that change many keys or large values and try again, "
+                + "or accept a longer pause by cutting over with verify"
                 + (record.abilities?.feed == .tracking
                     ? ", or import with the feed 'replication'" : "")
             let trouble = hasFreshLog ? session.progress.trouble : "there is no quorum"

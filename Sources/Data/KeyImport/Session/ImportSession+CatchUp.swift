@@ -7,6 +7,9 @@ extension ImportSession {
     /// The writers are stopped when the rest takes no longer. They also wait for two entries of the
     /// log, and for two rounds of reports.
     private static let restLimit = Duration.seconds(1)
+    /// The limit for an operator who accepts a long pause. It leaves half of the time that a drain
+    /// may take.
+    private static let longRestLimit = Duration.seconds(30)
     /// A replication stream that is only so far behind its source counts as read.
     private static let streamLagLimit: Int64 = 256 << 10
     /// Tracking shows only once a second that it has named all changes.
@@ -33,7 +36,7 @@ extension ImportSession {
 
     /// Why the writers would wait too long if they were stopped now; nil if they would not. To be
     /// called several times a second while the copy catches up.
-    func checkCatchUp() -> String? {
+    func checkCatchUp(allowsLongPause: Bool) -> String? {
         guard !isBehind else { return "the keys of both sides are being compared" }
         var rest = CatchUp.Work(keyCount: progress.waitingKeyCount)
         if drainState.catchUp?.held?.hasChanged == true { rest.keyCount -= 1 }
@@ -48,7 +51,8 @@ extension ImportSession {
         if let largest { hold(largest) }
         let estimate = drainState.catchUp?.estimate(
             rest, largestByteCount: largest?.byteCount ?? 0, at: time.instant)
-        guard let estimate, estimate <= Self.restLimit else {
+        let limit = allowsLongPause ? Self.longRestLimit : Self.restLimit
+        guard let estimate, estimate <= limit else {
             return Self.describe(rest, estimate)
         }
         return sources.indices.contains(where: hasUnreadChanges)
