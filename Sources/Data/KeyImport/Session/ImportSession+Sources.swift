@@ -300,6 +300,10 @@ extension ImportSession {
             return postpone(name, "no node of the source owns slot \(slot)")
         }
         guard !holdsBack(name) else { return }
+        // The first copy must not wait for minutes behind the keys that the target has already.
+        if largeKeys.contains(name), firstCopy.awaited.contains(name) {
+            largeKeys.exemptFromBudget(name)
+        }
         if !largeKeys.defers(name, at: readTime) { sources[owner].values.add(name) }
     }
 

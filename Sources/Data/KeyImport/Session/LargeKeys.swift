@@ -140,6 +140,9 @@ struct LargeKeys {
         }
     }
 
+    /// The key's next read waits only for its own pause, and not for the reads of other keys.
+    mutating func exemptFromBudget(_ name: KeyName) { entries[name]?.cost = nil }
+
     /// - Parameter now: The distant future turns the pacing off.
     /// - Returns: Whether the key must wait for its read. ``takeDue(at:)`` returns it later.
     mutating func defers(_ name: KeyName, at now: Instant) -> Bool {
