@@ -56,6 +56,7 @@ import Testing
             let commands = finding["commands"]?.strings ?? []
             func acceptsLoss(_ line: String) -> Bool {
                 line.contains("-X DELETE") || line.contains("/reset") || code == .archiveDamaged
+                    || code == .exportHalted
             }
             let isChoice = commands.count == 1 || commands.contains(where: acceptsLoss)
             #expect(finding["commands_kind"]?.string == (isChoice ? "alternatives" : "steps"))
