@@ -89,6 +89,10 @@ class Archive:
                    "the archive goes on", 120, self.cluster, 0.5)
         self.cluster.await_window()
 
+    def add_markers(self, names: Iterable[str]) -> None:
+        report("making delete markers")
+        self.bucket.add_markers(f"{self.folder}/{name}" for name in names)
+
     def change_leader(self) -> None:
         """Ends when the new leader has written a manifest, which a restore point waits for."""
         former = self.cluster.leader()
@@ -149,16 +153,16 @@ def aged_archive(count: int, has_markers: bool, is_upgraded: bool) -> Iterator[A
         writer = cluster.primary_of("key")
         with Repeater(lambda: write(writer), pause=0.1):
             archive.skip_to(count + 1)
-            names: Iterable[str] = manifests(count)
             if is_upgraded:
                 upgrade(cluster)
-            else:
+            if has_markers:
+                archive.add_markers(manifests(count))
+            if has_markers and not is_upgraded:
+                # In real use, the sweep that deleted the run would have left its record.
+                archive.change_leader()
                 sweeps = bucket.path(f"{archive.folder}/sweeps")
                 wait_until(sweeps.exists, "the record of a sweep", 120, cluster, 0.5)
-                names = [*names, *other_objects(writer.shard_id, count)]
-            if has_markers:
-                report("making the delete markers")
-                bucket.add_markers(f"{archive.folder}/{name}" for name in names)
+                archive.add_markers(other_objects(writer.shard_id, count))
             yield archive
 
 
