@@ -3,7 +3,8 @@ and whether every key is right after the cut-over. Half of the keys expire some 
 exports the same keys to an empty redis-server. The default feed is compared with replication.
 
 The part `list` measures how much of the source's time an import takes while large values keep
-changing: one list of 100 MB, or 100 lists of 1 MB.
+changing: one list of 100 MB, or 100 lists of 1 MB. The many lists change faster than they can be
+copied, so their writer stops before the cutover.
 """
 
 import random
@@ -140,6 +141,7 @@ def follow_lists(count, byte_count, seconds):
         time.sleep(seconds)
         percent = 100 * (source.cpu_seconds() - before) / (time.monotonic() - began)
         reads = source.info("commandstats")["cmdstat_dump"]
+        changer.is_stopping = count > 1
         began = time.monotonic()
         cluster.operate(f"/v1/operations/{job['id']}/cutover")
         cutover = time.monotonic() - began
@@ -152,7 +154,7 @@ def follow_lists(count, byte_count, seconds):
 def measure_lists(options, table):
     megabytes = options.size(100, 10)
     for count in (1, 100):
-        what = f"{count} changing lists of {megabytes} MB in all"
+        what = f"{count} × {megabytes / count:g} MB of changing lists"
         percents, cutovers, wrong = zip(*(follow_lists(count, megabytes * 10**6, options.seconds)
                                           for _ in turns(what, options.rounds)))
         table.limit(f"{what}: time of the source", percents, " %", SOURCE_PERCENT_MAX)
