@@ -48,18 +48,7 @@ extension RealProcesses.Import {
             #expect(handover.status == 200, "\(handover.text)")
             try send("select 5", "flushdb", "set new 5", "select 1", "append large z")
             if feed == "tracking" {
-                // Tracking does not say which database was flushed, so the copy starts over.
-                try await eventually("the import has seen the flush") {
-                    var replies: [String] = []
-                    for node in nodes {
-                        replies.append(try await ask(node.client.port, "-n 5 get new"))
-                    }
-                    return replies.contains("5")
-                }
-                try await eventually("the cutover succeeds") {
-                    try await wait(for: "following", id, client)
-                    return try await attemptCutover(id, client, nil)["state"].string == "succeeded"
-                }
+                try await cutOverAfterRestart(id, client, nodes.map(\.client.port))
             } else {
                 try await cutOver(id, client)
             }
@@ -73,6 +62,21 @@ extension RealProcesses.Import {
             #expect(try await primary.client.redis("flushall") == "OK")
             _ = try await begin(#"{"file":"all.rdb"}"#, primary.client, "?wait=30s")
             try await expectSameDatabases(primary.client.port)
+        }
+    }
+
+    /// Tracking does not say which database was flushed, so the copy starts over.
+    private func cutOverAfterRestart(_ id: String, _ client: NodeClient, _ ports: [Int])
+        async throws
+    {
+        try await eventually("the import has seen the flush") {
+            var replies: [String] = []
+            for port in ports { replies.append(try await ask(port, "-n 5 get new")) }
+            return replies.contains("5")
+        }
+        try await eventually("the cutover succeeds") {
+            try await wait(for: "following", id, client)
+            return try await attemptCutover(id, client, nil)["state"].string == "succeeded"
         }
     }
 }
