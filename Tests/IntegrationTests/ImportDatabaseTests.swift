@@ -12,21 +12,6 @@ extension RealProcesses.Import {
             let replies = String(decoding: try redis.replies(to: words), as: UTF8.self)
             #expect(!replies.contains("-ERR"), "\(replies)")
         }
-        let dump = """
-            local all = {} for _, key in ipairs(redis.call('keys', '*')) do
-            all[#all + 1] = key .. '=' .. redis.sha1hex(redis.call('get', key)) end
-            table.sort(all) return all
-            """
-        func expectSameDatabases(_ port: Int) async throws {
-            for database in [0, 1, 2, 3, 4, 5, 20] {
-                var texts: [String] = []
-                for port in [source, port] {
-                    let words = ["-p", "\(port)", "-n", "\(database)", "eval_ro", dump, "0"]
-                    texts.append(try await run(["redis-cli"] + words).text)
-                }
-                #expect(texts[0] == texts[1], "database \(database)")
-            }
-        }
         try send(
             "mset a 0 b 0", "select 1", "mset a 1 c 1", "setrange large 300000 x", "select 2",
             "mset a 2 d 2", "select 5", "set gone 5", "select 20", "set a 20")
@@ -54,14 +39,30 @@ extension RealProcesses.Import {
             }
 
             let primary = try await currentPrimary(among: nodes)
-            try await expectSameDatabases(primary.client.port)
+            try await expectSameDatabases(source, primary.client.port)
             let syncCount = feed == "replication" ? 1 : 0
             #expect(try await ask(source, "info stats").contains("sync_full:\(syncCount)"))
 
             _ = try await run(["redis-cli", "-p", "\(source)", "--rdb", "\(primary.data)/all.rdb"])
             #expect(try await primary.client.redis("flushall") == "OK")
             _ = try await begin(#"{"file":"all.rdb"}"#, primary.client, "?wait=30s")
-            try await expectSameDatabases(primary.client.port)
+            try await expectSameDatabases(source, primary.client.port)
+        }
+    }
+
+    private func expectSameDatabases(_ source: Int, _ target: Int) async throws {
+        let dump = """
+            local all = {} for _, key in ipairs(redis.call('keys', '*')) do
+            all[#all + 1] = key .. '=' .. redis.sha1hex(redis.call('get', key)) end
+            table.sort(all) return all
+            """
+        for database in [0, 1, 2, 3, 4, 5, 20] {
+            var texts: [String] = []
+            for port in [source, target] {
+                let words = ["-p", "\(port)", "-n", "\(database)", "eval_ro", dump, "0"]
+                texts.append(try await run(["redis-cli"] + words).text)
+            }
+            #expect(texts[0] == texts[1], "database \(database)")
         }
     }
 
