@@ -63,6 +63,32 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a file with a fault at its end is refused before a key is written`()
+            async throws
+        {
+            try await withNodes(1) { nodes in
+                let client = nodes[0].client
+                let file = "\(nodes[0].data)/dump.rdb"
+                try await Cluster.bootstrap([client])
+                // The import writes the first pieces of a file before it reads the last one.
+                let script = """
+                    for i = 1, 20000 do
+                    redis.call('set', '{k}' .. i, redis.sha1hex(i) .. redis.sha1hex(-i)) end
+                    """
+                _ = try await client.redis("eval", script, "1", "k")
+                #expect(try await client.redis("dbsize") == "20000")
+                #expect(try await client.redis("save") == "OK")
+                #expect(try await client.redis("flushall") == "OK")
+                _ = try await run(["truncate", "--size", "+100", file])
+                for body in [#"{"file":"dump.rdb","merge":true}"#, #"{"file":"dump.rdb"}"#] {
+                    let reply = try await client.send("POST", "/v1/imports?wait=30s", body)
+                    #expect(reply.text.contains("100 bytes after its RDB data"), "\(reply.text)")
+                    #expect(try await client.redis("dbsize") == "0")
+                }
+                #expect(try await client.redis("set", "k", "1") == "OK")
+            }
+        }
+
         @Test func `a file that was replaced is read anew`() async throws {
             // The node does not reach itself at the address that it announces.
             try await withNodes(1, options: ["--announce-port", "1"]) { nodes in

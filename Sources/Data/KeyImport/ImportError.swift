@@ -153,7 +153,7 @@ extension ImportError {
 
     /// - Parameter takesDatabases: Whether more databases of this cluster would take more of the
     ///   source's.
-    init(leavingOut thing: LeftOut, takesDatabases: Bool) {
+    package init(leavingOut thing: LeftOut, takesDatabases: Bool) {
         if takesDatabases, case .database(let number) = thing.kind, (0..<1_024).contains(number) {
             self = .lacksDatabase(number)
         } else {

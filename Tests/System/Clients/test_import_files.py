@@ -4,6 +4,7 @@ dump.rdb in a data directory.
 EMBER_TEST_SERVERS must name a Valkey and a Redis 8.
 """
 
+import os
 import shutil
 
 import pytest
@@ -30,6 +31,9 @@ def expect_refusal(cluster, file, cause):
     [blocker] = cluster.post("/v1/imports?dry_run", {"file": "theirs.rdb"})["blockers"]
     assert cause in blocker["message"]
     assert blocker["override"] == "partial"
+    for merges in (True, False):
+        with pytest.raises(Problem, match=cause):
+            cluster.operate("/v1/imports", {"file": "theirs.rdb", "merge": merges})
     assert cluster.nodes[0].ask("DBSIZE") == 0
 
 
@@ -43,8 +47,6 @@ def test_the_base_of_an_append_only_log_is_refused(name):
                             "a new base", 30)
         source.ask("SET", "balance", 5)
         expect_refusal(cluster, base, "is the base of an append-only log")
-        with pytest.raises(Problem, match="is the base of an append-only log"):
-            cluster.operate("/v1/imports", {"file": "theirs.rdb", "merge": True})
         import_files(cluster, [base], "--partial", "--merge")
         assert cluster.nodes[0].ask("GET", "balance") == b"100"
         source.ask("SAVE")
@@ -66,6 +68,30 @@ def test_a_cluster_needs_the_files_of_all_shards(name):
             import_files(cluster, files[:2])
         import_files(cluster, files)
         assert cluster.nodes[0].ask("DBSIZE") == 1_000
+
+
+@pytest.mark.parametrize("name", SERVERS)
+def test_a_large_file_of_one_shard_overwrites_nothing(name):
+    with PeerCluster(program=program(name)) as source, Cluster(1) as cluster:
+        shard = source.primary_of("key:0")
+        with shard.connect() as connection:
+            for number in range(1_000):
+                connection.attempt("SET", f"key:{number}", os.urandom(30_000))
+            connection("SAVE")
+        expect_refusal(cluster, shard.directory / "dump.rdb", "only part of a cluster")
+
+
+@pytest.mark.parametrize("name", SERVERS)
+@pytest.mark.parametrize("pattern", ["user:%d", "cart:%06d:items", "{queue}:%d"])
+def test_a_whole_data_set_is_not_taken_for_a_shard(name, pattern):
+    with Peer(program(name), cluster_enabled="no") as source, Cluster(1) as cluster:
+        node = cluster.nodes[0]
+        for count in (1, 10, 300, 1_500, 10_000):
+            source.ask("MSET", *(word for n in range(count) for word in (pattern % n, n)))
+            source.ask("SAVE")
+            shutil.copy(source.directory / "dump.rdb", node.data / "theirs.rdb")
+            cluster.operate("/v1/imports", {"file": "theirs.rdb", "merge": True})
+            assert node.ask("DBSIZE") == count
 
 
 def test_a_foreign_dump_is_reported_and_kept():

@@ -109,6 +109,19 @@ final class CopyRun: Sendable {
         guard count == 0 else { throw .notEmpty(Int(clamping: count)) }
     }
 
+    /// A job may inspect several times, and verifies the same file only once.
+    private func openFile(_ name: String) async throws(ImportError) -> SourceFile {
+        let opened = try SourceFile(name, on: disk)
+        if file.withLock({ $0?.isSame(as: opened) }) != true {
+            try await opened.verify(
+                isPartial: job.importRequest?.isPartial == true,
+                databaseCount: primaries.routes().databaseCount
+            ) { [self] in service.view.state.jobs[job.id]?.status == .running }
+        }
+        file.withLock { $0 = opened }
+        return opened
+    }
+
     private func inspect(
         _ known: SourceTopology?, isFirst: Bool
     ) async throws(ImportError) -> Inspection {
@@ -132,9 +145,7 @@ final class CopyRun: Sendable {
                 databaseCount: primaries.routes().databaseCount)
             subject = .source(topology, abilities)
         } else if case .file(let name)? = job.importRequest?.source {
-            let opened = try SourceFile(name, on: disk)
-            file.withLock { $0 = opened }
-            subject = .file(byteCount: opened.byteCount)
+            subject = .file(byteCount: try await openFile(name).byteCount)
         } else {
             if isFirst { try await requireNoClientKeys() }
             subject = .upload(mayEvict: await primaries.hasCache())

@@ -13,6 +13,7 @@ final class SourceFile: PieceSource {
     let name: String
     let byteCount: Int
     private let descriptor: Int32
+    private let inode: ino_t
     private let modifiedAt: timespec
 
     private static let pieceByteCount = 1 << 20
@@ -35,6 +36,7 @@ final class SourceFile: PieceSource {
         self.name = name
         self.descriptor = descriptor
         byteCount = status.st_size
+        inode = status.st_ino
         modifiedAt = status.st_mtim
     }
 
@@ -64,6 +66,50 @@ final class SourceFile: PieceSource {
             status.st_mtim.tv_sec == modifiedAt.tv_sec, status.st_mtim.tv_nsec == modifiedAt.tv_nsec
         else { throw .interrupted("'\(name)' changed while it was being read; import it again") }
         return bytes
+    }
+
+    /// Whether both were opened from one file, and nobody has written to it in between.
+    func isSame(as other: SourceFile) -> Bool {
+        inode == other.inode && byteCount == other.byteCount
+            && modifiedAt.tv_sec == other.modifiedAt.tv_sec
+            && modifiedAt.tv_nsec == other.modifiedAt.tv_nsec
+    }
+
+    /// Reads the whole file, because damage or a missing shard may show only at its end. An import
+    /// would have written the keys by then.
+    ///
+    /// - Parameters:
+    ///   - databaseCount: Of this cluster; nil in the keyspace `slots`.
+    ///   - isWanted: Asked before each piece. False ends the check with an error.
+    /// - Throws: The error with which the import would fail.
+    func verify(
+        isPartial: Bool, databaseCount: Int?, while isWanted: @escaping @Sendable () -> Bool
+    ) async throws(ImportError) {
+        // A large file would occupy a thread of the shared pool for minutes.
+        let result: Result<Void, ImportError>? = await withImportThread { loop in
+            try? await loop.submit { [self] in
+                Result { () throws(ImportError) in
+                    try readAll(isPartial: isPartial, databaseCount: databaseCount, isWanted)
+                }
+            }.get()
+        }
+        guard let result else { preconditionFailure("the thread has ended before its work") }
+        try result.get()
+    }
+
+    private func readAll(
+        isPartial: Bool, databaseCount: Int?, _ isWanted: () -> Bool
+    ) throws(ImportError) {
+        let stream = SourceStream(file: byteCount)
+        stream.databaseCount = databaseCount
+        while !stream.hasCopied {
+            guard isWanted() else { throw .interrupted("the import has ended") }
+            stream.receive(try piece(at: stream.byteCount))
+            while let event = try stream.next() {
+                guard !isPartial, case .leftOut(let thing) = event else { continue }
+                throw ImportError(leavingOut: thing, takesDatabases: databaseCount != nil)
+            }
+        }
     }
 
     /// Reads the file for some seconds.
