@@ -132,6 +132,22 @@ import Testing
         #expect(try await store.presence(of: "never") == .absent)
     }
 
+    @Test func `a listing decides where a server denies the read of a missing object`() async throws
+    {
+        let server = try FakeServer { request, _ in
+            guard request.target.contains("prefix=prefix%2Fa%2F") else {
+                return .error(403, "AccessDenied")
+            }
+            let entry = "<Contents><Key>prefix/a/12</Key></Contents>"
+            return .http(200, "<ListBucketResult>\(entry)</ListBucketResult>")
+        }
+        let store = try server.store()
+        #expect(try await store.presence(of: "a/1") == .absent)
+        #expect(try await store.presence(of: "a/12") == .present)
+        let text = try await unavailability { try await store.presence(of: "b/1") }
+        #expect(text.contains("s3:ListBucket"))
+    }
+
     @Test func `a server that ignores the condition gets no object`() async throws {
         let server = try FakeServer { _, _ in .http(200) }
         let store = try server.store()

@@ -84,11 +84,29 @@ package final class S3Store: ObjectStore {
         // The reply to `HEAD` has no error code, so it would hide a missing bucket.
         let request = S3Request(
             method: "GET", name: name, headers: ["Range": "bytes=0-0"], replyByteCount: 1)
+        let codes = ["NoSuchKey", "AccessDenied", "InvalidObjectState"]
         let reply = try await client.send(request) {
-            $0.status == 416 || ["NoSuchKey", "InvalidObjectState"].contains($0.errorCode ?? "")
+            $0.status == 416 || codes.contains($0.errorCode ?? "")
         }
-        guard reply.errorCode == "NoSuchKey", !reply.isSuccess else { return .present }
+        if reply.isSuccess { return .present }
+        if reply.errorCode == "AccessDenied" {
+            // Some servers, such as Ceph, also give this answer for a missing object, unless the
+            // caller may list the whole bucket. A policy often allows only the prefix.
+            if try await isListed(name) { return .present }
+        } else if reply.errorCode != "NoSuchKey" {
+            return .present
+        }
         return reply.headers["x-amz-delete-marker"] == "true" ? .deleted : .absent
+    }
+
+    private func isListed(_ name: String) async throws(ArchiveError) -> Bool {
+        let key = client.address.prefix + name
+        var isFound = false
+        try await forEachPage(["prefix": key]) { page in
+            isFound = page.elements("Contents").contains { $0["Key"] == key }
+            return !isFound
+        }
+        return isFound
     }
 
     package func create(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError) {
