@@ -50,6 +50,14 @@ import Testing
         #expect(store.names.count < 80)
     }
 
+    @Test func `signposts also save the listing while deletions are late`() async throws {
+        try await lead(1...200, at: .eighth)
+        for number in UInt64(201)...400 { try await location.write(catalog(number)) }
+        _ = try await location.writing(at: .eighth).writeSignposts(to: catalog(400), after: 200)
+        #expect(try await lastManifest() == 400)
+        #expect(!hasListedManifests)
+    }
+
     @Test func `the names of signposts never change`() async throws {
         _ = try await location.writing(at: .eighth).writeSignposts(
             to: catalog(0x81_23f), after: nil)
@@ -66,6 +74,16 @@ import Testing
         #expect(store.names.allSatisfy { $0.hasPrefix(names.manifests) } && store.names.count < 80)
         #expect(try await lastManifest() == 1_000)
         #expect(store.takeMarkersPassed() <= 64)
+    }
+
+    @Test func `a recent result saves the listing, and never hides a later manifest`() async throws
+    {
+        try await lead(1...1_003, at: .seventh)
+        #expect(try await location.lastManifest(of: cluster, near: 1_001) == 1_003)
+        #expect(!hasListedManifests)
+        for recent in [0, 500, 975, 999, 1_010, 5_000, UInt64.max] as [UInt64] {
+            #expect(try await location.lastManifest(of: cluster, near: recent) == 1_003)
+        }
     }
 
     @Test func `a new leader deletes the manifests that the former one has left`() async throws {
@@ -98,6 +116,18 @@ import Testing
         for name in store.names { copy[name] = store[name] }
         try await lead(301...500, at: .eighth)
         for name in store.names where name.hasPrefix(names.manifests) { copy[name] = store[name] }
+        #expect(try await copy.location().lastManifest(of: cluster) == 500)
+    }
+
+    @Test func `a copy that was repeated has its last manifest behind a gap`() async throws {
+        let copy = MemoryStore()
+        for numbers in [1...180, 181...300] as [ClosedRange<UInt64>] {
+            try await lead(numbers, at: .eighth)
+            for name in store.names { copy[name] = store[name] }
+        }
+        try await lead(301...500, at: .eighth)
+        for name in store.names where name.hasPrefix(names.manifests) { copy[name] = store[name] }
+        #expect(copy[names.manifest(300 - 128)] != nil)
         #expect(try await copy.location().lastManifest(of: cluster) == 500)
     }
 

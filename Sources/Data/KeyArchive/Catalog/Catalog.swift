@@ -306,8 +306,12 @@ extension ArchiveLocation {
     }
 
     /// Reads the cluster's last manifest; nil if it has none.
-    package func catalog(of cluster: ClusterID) async throws(ArchiveError) -> Catalog? {
-        guard let number = try await lastManifest(of: cluster) else { return nil }
+    ///
+    /// - Parameter recent: See ``lastManifest(of:near:)``.
+    package func catalog(
+        of cluster: ClusterID, near recent: UInt64? = nil
+    ) async throws(ArchiveError) -> Catalog? {
+        guard let number = try await lastManifest(of: cluster, near: recent) else { return nil }
         do { return try await catalog(of: cluster, number: number) } catch {
             guard case .damaged(let name, let fault) = error else { throw error }
             throw .damaged(

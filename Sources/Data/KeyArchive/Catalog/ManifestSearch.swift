@@ -5,15 +5,20 @@ package import EmberCluster
 
 extension ArchiveLocation {
     /// The number of the cluster's last manifest; nil if it has none.
-    package func lastManifest(of cluster: ClusterID) async throws(ArchiveError) -> UInt64? {
-        try await store.lastManifest(among: ArchiveNames(of: cluster))
+    ///
+    /// - Parameter recent: The result of a search a short while ago. In an archive without
+    ///   signposts it takes their place, and so can save a listing.
+    package func lastManifest(
+        of cluster: ClusterID, near recent: UInt64? = nil
+    ) async throws(ArchiveError) -> UInt64? {
+        try await ManifestSearch(store: store, names: ArchiveNames(of: cluster)).run(near: recent)
     }
 }
 
 extension ObjectStore {
     /// The number of the last manifest with these names; nil if there is none.
     package func lastManifest(among names: ArchiveNames) async throws(ArchiveError) -> UInt64? {
-        try await ManifestSearch(store: self, names: names).run()
+        try await ManifestSearch(store: self, names: names).run(near: nil)
     }
 }
 
@@ -26,7 +31,7 @@ private struct ManifestSearch {
     /// A manifest that is so far before the last one has normally been deleted.
     private static let deletedDistance = 4 * Catalog.keptManifestCount
 
-    func run() async throws(ArchiveError) -> UInt64? {
+    func run(near recent: UInt64?) async throws(ArchiveError) -> UInt64? {
         var block = try await lastBlock()
         if let first = block {
             if let number = try await lastManifest(inBlock: first) { return number }
@@ -35,6 +40,9 @@ private struct ManifestSearch {
             if let block, block != first, let number = try await lastManifest(inBlock: block) {
                 return number
             }
+        } else if let recent, recent < Self.numberLimit {
+            let first = recent - recent % Signpost.blockSize
+            if let number = try await lastManifest(inBlock: first) { return number }
         }
         // The signposts are missing or wrong, so a listing decides. It gives the right result
         // wherever it begins, unless it finds nothing.
@@ -72,14 +80,22 @@ private struct ManifestSearch {
             guard try await presence(of: number) == .present else { continue }
             if number == next { return nil }
             if number > 1, try await presence(of: number - 1) != .present { return nil }
-            // Where deleted manifests leave no trace, a listing is quick, and needs no trust in the
-            // signposts. That is so in any copy of an archive, which may lack some of them.
-            guard number > Self.deletedDistance,
-                try await presence(of: number - Self.deletedDistance) != .absent
-            else { return try await lastListed(after: number) ?? number }
-            return number
+            // Without delete markers, a listing is quick, and needs no trust in the signposts. That
+            // is so in any copy of an archive, which may lack some of them, and may have gaps.
+            if try await hasMarkers(before: number) { return number }
+            return try await lastListed(after: number) ?? number
         }
         return nil
+    }
+
+    private func hasMarkers(before number: UInt64) async throws(ArchiveError) -> Bool {
+        guard number > Self.deletedDistance else { return false }
+        switch try await presence(of: number - Self.deletedDistance) {
+        case .deleted: return true
+        case .absent: return false
+        // Either the leader is behind with its deletions, or this is a copy that was repeated.
+        case .present: return try await presence(of: 1) == .deleted
+        }
     }
 
     // MARK: Without signposts

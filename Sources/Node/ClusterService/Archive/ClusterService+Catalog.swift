@@ -83,7 +83,7 @@ extension ClusterService {
             // Before a takeover, the abandoned side may have deleted the log's manifest.
             guard cluster ?? state.id == state.id, number > 0, state.archive.isOn,
                 state.archive.trouble?.kind != .diverged, !state.archive.awaitsTakeover
-            else { return try await archive.location.catalog(of: cluster ?? state.id) }
+            else { return try await lastCatalog(of: cluster ?? state.id, in: archive) }
             if let known = archive.state.withLock({ $0.catalog }), known.cluster == state.id,
                 known.number >= number
             {
@@ -233,7 +233,7 @@ extension ClusterService {
         of reading: ArchiveReading, for request: RestoreRequest? = nil, in archive: NodeArchive,
         isWriting: Bool = false
     ) async throws(ArchiveError) -> ArchiveReader {
-        guard let catalog = try await archive.location.catalog(of: reading.cluster) else {
+        guard let catalog = try await lastCatalog(of: reading.cluster, in: archive) else {
             throw .unavailable(
                 """
                 the node cannot find the archive of cluster \(reading.cluster); all nodes need \

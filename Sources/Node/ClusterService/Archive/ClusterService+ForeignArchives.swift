@@ -23,7 +23,35 @@ struct ForeignChecks {
     }
 }
 
+/// The last manifest that this node has found in the archive of another cluster. A restore looks
+/// for it several times, and below feature level 8 each search would otherwise need a listing.
+struct ForeignManifest {
+    /// The time is limited because a reset of that archive can skip numbers, which only a listing
+    /// shows.
+    static let lifetime = Duration.seconds(60)
+
+    let cluster: ClusterID
+    let number: UInt64
+    let expiry: Instant
+}
+
 extension ClusterService {
+    /// Reads the last manifest that the location has of a cluster; nil if it has none.
+    func lastCatalog(
+        of cluster: ClusterID, in archive: NodeArchive
+    ) async throws(ArchiveError) -> Catalog? {
+        var recent: UInt64?
+        let known = archive.state.withLock { $0.foreignManifest }
+        if let known, known.cluster == cluster, now() < known.expiry { recent = known.number }
+        let catalog = try await archive.location.catalog(of: cluster, near: recent)
+        if let number = catalog?.number, number != recent, cluster != view.state.id {
+            let found = ForeignManifest(
+                cluster: cluster, number: number, expiry: deadline(ForeignManifest.lifetime))
+            archive.state.withLock { $0.foreignManifest = found }
+        }
+        return catalog
+    }
+
     /// Returns a cluster's last manifest, like ``catalog(of:)``. For another cluster, it first
     /// checks which of the listed objects are missing or damaged.
     ///

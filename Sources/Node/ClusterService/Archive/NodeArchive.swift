@@ -121,6 +121,7 @@ package final class NodeArchive: Sendable {
         var isPreviewing = false
         var maintenance = ArchiveMaintenance()
         var foreignChecks = ForeignChecks()
+        var foreignManifest: ForeignManifest?
 
         /// Asks for garbage in the folder to be removed, unless a pending sweep of a parent folder
         /// covers it.
