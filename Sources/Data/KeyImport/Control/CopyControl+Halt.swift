@@ -22,10 +22,12 @@ struct ExportControl {
     }
 }
 
+/// The state of an export that has stopped writing.
 struct Halt {
     /// For the operator.
     let reason: String
-    /// Whether the log has had the phase `halted`. Any later phase is an operator's answer.
+    /// Whether the log has had the phase `halted`. Any later phase means that an operator has
+    /// resumed the export.
     var isRecorded = false
     /// No operator had resumed the export at this time.
     var unansweredAt: Instant
@@ -91,8 +93,9 @@ extension CopyControl {
             }
             export?.lag.measure(session, at: time.instant)
         case .inspecting, .starting:
-            // No feed runs yet, and a large target takes long to inspect. The log must do until
-            // then. An inspection ends with a request to each primary, and fails without an answer.
+            // No feed runs yet, and a large target takes long to inspect. So a recent log without
+            // an outage counts as evidence. That is safe, because an inspection ends with a request
+            // to each primary, and fails without an answer.
             for shard in state.shards {
                 export?.watch.noteService(of: shard.id, at: confirmedAt ?? .zero, in: state)
             }

@@ -19,7 +19,7 @@ extension CopyControl {
             noteInterruptedCutover()
             withdrawSuccess()
             stage = .stopping(until: time.instant.advanced(by: Self.lastKeyLimit), outcome)
-            take(session?.halt() ?? [])
+            take(session?.stop() ?? [])
         }
     }
 

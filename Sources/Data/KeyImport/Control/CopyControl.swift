@@ -25,7 +25,7 @@ package final class CopyControl {
         case copying
         /// An export writes nothing, and waits for an operator.
         case halted(Halt)
-        /// The session is halted, and its last writes may be answered until that time.
+        /// The session has stopped, and its last writes may be answered until that time.
         case stopping(until: Instant, Outcome)
         /// Waits for the fence, and then for the log.
         case ending(Job.Status, isFenced: Bool)

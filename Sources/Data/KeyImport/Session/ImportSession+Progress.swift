@@ -6,8 +6,8 @@ import EmberCluster
 struct FirstCopy {
     /// When its first key was named or read.
     var start = Instant.zero
-    /// Its keys that the target has not taken yet. Changed keys take the same way, so a count would
-    /// not do. Files have no changes, and leave this empty.
+    /// Its keys that the target has not taken yet. A count would not be enough, because the target
+    /// also takes keys that have changed again. Empty for files, whose keys never change.
     var awaited: Set<KeyName> = []
 }
 

@@ -312,7 +312,7 @@ package final class ImportSession {
     }
 
     /// Reads and writes no more keys. Some may still be on their way; see ``isWriting``.
-    package func halt() -> [ImportAction] {
+    package func stop() -> [ImportAction] {
         hasEnded = true
         progress.cutoverWait = nil
         let links = sources.indices.flatMap { number in
@@ -330,7 +330,7 @@ package final class ImportSession {
     /// Closes all connections.
     package func close() -> [ImportAction] {
         let links = targets.indices.compactMap { targets[$0].link.abandon(at: time.instant) }
-        return halt() + links.map(ImportAction.close)
+        return stop() + links.map(ImportAction.close)
     }
 
     // MARK: Steps
