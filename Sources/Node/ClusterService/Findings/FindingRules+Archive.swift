@@ -49,9 +49,10 @@ extension FindingRules {
             return Finding(
                 .archiveDiverged, of: cluster, "archiving has stopped: \(trouble.message)",
                 remedy: """
-                    if the archive's volume is unmounted, mount it; otherwise check \
-                    --archive-url, stop any clone of this cluster that writes to the same \
-                    location, and reset the archive to resume archiving
+                    if the archive's volume is unmounted, mount it; if other nodes have recovered \
+                    the quorum, let these nodes rejoin them; otherwise check --archive-url, stop \
+                    any clone of this cluster that writes to the same location, and reset the \
+                    archive to resume archiving
                     """,
                 .alternatives([Self.showArchive, Self.resetArchive]))
         }
