@@ -64,11 +64,6 @@ package protocol KeyFiles: Sendable {
     func copy() async throws(KeyFilesError) -> any KeyFile
 }
 
-extension KeyFiles {
-    /// Without a directory there is nothing to check.
-    package func checkDump() {}
-}
-
 /// A file that does not change any more.
 package protocol KeyFile: Sendable {
     var byteCount: Int { get }
@@ -83,6 +78,7 @@ package struct NoKeyFiles: KeyFiles {
     package var blocker: KeyFilesError? {
         .failed("the node has no data directory to save keys in")
     }
+    package func checkDump() {}
     package func save() async throws(KeyFilesError) {
         throw .failed("the node has no data directory to save keys in")
     }

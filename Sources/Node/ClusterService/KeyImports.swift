@@ -41,10 +41,6 @@ package protocol KeyImports: Sendable {
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget
 }
 
-extension KeyImports {
-    package func credentials(of job: JobID) -> ImportCredentials? { nil }
-}
-
 extension ClusterService {
     /// Where an import writes or an export reads, and how it logs in there.
     package func importRoutes(_ state: ClusterState) -> ImportRoutes {
@@ -72,6 +68,7 @@ package struct NoImports: KeyImports {
         _ job: Job, _ credentials: ImportCredentials, reportingTo service: ClusterService
     ) {}
     package func progress(of job: JobID) -> ImportProgress? { nil }
+    package func credentials(of job: JobID) -> ImportCredentials? { nil }
     package func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {}
     package func fence(_ routes: ImportRoutes) async {}
     package func survey(

@@ -43,7 +43,7 @@ extension DataDirectory {
     /// - Parameter checkFiles: Is called at each interval, and may block.
     package func watch(
         every interval: Duration = .seconds(5), on published: PublishedState, log: Logger,
-        checkFiles: @escaping @Sendable () -> Void = {}
+        checkFiles: @escaping @Sendable () -> Void
     ) async throws {
         published.report(
             HostCondition(

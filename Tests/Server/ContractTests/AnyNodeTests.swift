@@ -30,6 +30,7 @@ private struct StubImports: KeyImports {
     }
 
     func begin(_: Job, _: ImportCredentials, reportingTo _: ClusterService) {}
+    func credentials(of _: JobID) -> ImportCredentials? { nil }
     func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {}
     func fence(_ routes: ImportRoutes) async {}
     func survey(

@@ -16,6 +16,7 @@ import Testing
         }
 
         var status: SaveStatus { SaveStatus(lastSuccess: 7) }
+        func checkDump() {}
         func save() async throws(KeyFilesError) { if let blocker { throw blocker } }
         func copy() async throws(KeyFilesError) -> any KeyFile {
             if let blocker { throw blocker }

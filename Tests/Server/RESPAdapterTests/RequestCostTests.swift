@@ -32,6 +32,7 @@ import Testing
         let keyspace: NodeKeyspace
         var status: SaveStatus { SaveStatus(lastSuccess: 7) }
         var blocker: KeyFilesError? { keyspace.isWhole ? nil : .loading }
+        func checkDump() {}
         func save() async throws(KeyFilesError) {}
         func copy() async throws(KeyFilesError) -> any KeyFile { throw .noRoom }
     }

@@ -42,6 +42,7 @@ struct SimReports: ShardReplicas, KeyImports, @unchecked Sendable {
     func wait(for _: Int, until _: Instant) async -> Int { 0 }
     func compare() async -> ReplicaComparison? { nil }
     func begin(_: Job, _: ImportCredentials, reportingTo _: ClusterService) {}
+    func credentials(of _: JobID) -> ImportCredentials? { nil }
     func upload(_: [UInt8], at _: Int, to _: JobID) async {}
     func fence(_: ImportRoutes) async {}
 

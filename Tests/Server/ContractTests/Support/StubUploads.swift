@@ -26,6 +26,7 @@ final class StubUploads: KeyImports {
     }
 
     func begin(_: Job, _: ImportCredentials, reportingTo _: ClusterService) {}
+    func credentials(of _: JobID) -> ImportCredentials? { nil }
     func fence(_ routes: ImportRoutes) async {}
     func survey(
         _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
