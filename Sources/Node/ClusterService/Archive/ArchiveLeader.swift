@@ -219,7 +219,7 @@ struct ArchiveLeader {
         guard !writer.isAdopted else { return nil }
         let remaining = state.archive.isUnavailable ? catalog.applyingRemovals(of: state) : catalog
         let isNew = exchange(&writer.swept, with: remaining) != remaining
-        publish(catalog, in: archive, sweeping: isNew ? catalog.names.folder : nil)
+        publish(catalog, in: archive, sweeping: isNew ? .everything : nil)
         return nil
     }
 
@@ -300,9 +300,9 @@ struct ArchiveLeader {
         writer.catalog = next
         writer.isAdopted = false
         if next.hasDropped(since: last) || next.number == writer.sweepNumber {
-            publish(next, in: archive, sweeping: next.names.folder)
+            publish(next, in: archive, sweeping: .everything)
         } else if next.number.isMultiple(of: Catalog.keptManifestCount) {
-            publish(next, in: archive, sweeping: next.names.manifests)
+            publish(next, in: archive, sweeping: .manifests)
         }
         return next
     }
@@ -343,10 +343,12 @@ struct ArchiveLeader {
         publish(catalog, in: archive, sweeping: nil)
     }
 
-    private func publish(_ catalog: Catalog, in archive: NodeArchive, sweeping folder: String?) {
+    private func publish(
+        _ catalog: Catalog, in archive: NodeArchive, sweeping scope: Sweeper.Scope?
+    ) {
         archive.state.withLock { state in
             state.catalog = catalog
-            if let folder { state.requestSweep(of: folder) }
+            if let scope { state.requestSweep(of: scope) }
         }
     }
 

@@ -120,14 +120,13 @@ struct ArchiveMaintainer {
         let mayDelete = { archive.mayDelete && catalog(maintainedBy: writer) != nil }
         let sweeper = Sweeper(at: archive.location, names, while: mayDelete)
         while isWriter(writer) {
-            if mayDelete(), let folder = archive.state.withLock({ $0.sweep.take() }) {
+            if mayDelete(), let scope = archive.state.withLock({ $0.sweep.take() }) {
                 let isDone = await attempt(.sweeping) { () throws(ArchiveError) in
-                    try await sweep(
-                        folder == names.manifests ? .manifests : .everything, with: sweeper)
+                    try await sweep(scope, with: sweeper)
                     return []
                 }
                 if !isDone || !mayDelete() {
-                    archive.state.withLock { $0.requestSweep(of: folder) }
+                    archive.state.withLock { $0.requestSweep(of: scope) }
                 }
             }
             await service.control.sleep(for: archive.settings.interval)

@@ -115,18 +115,17 @@ package final class NodeArchive: Sendable {
         var isAskedToCatchUp = false
         /// The last manifest of this cluster that was read or recorded here.
         var catalog: Catalog?
-        /// The folder in which the leader wants garbage removed.
-        var sweep: String?
+        /// Which garbage the leader wants removed.
+        var sweep: Sweeper.Scope?
         /// Whether a dry run is counting keys. Only one may, because each needs a scratch store.
         var isPreviewing = false
         var maintenance = ArchiveMaintenance()
         var foreignChecks = ForeignChecks()
         var foreignManifest: ForeignManifest?
 
-        /// Asks for garbage in the folder to be removed, unless a pending sweep of a parent folder
-        /// covers it.
-        mutating func requestSweep(of folder: String) {
-            if sweep.map(folder.hasPrefix) != true { sweep = folder }
+        /// Asks for this garbage to be removed, unless a pending sweep covers it.
+        mutating func requestSweep(of scope: Sweeper.Scope) {
+            if sweep != .everything { sweep = scope }
         }
     }
 
