@@ -39,9 +39,13 @@ import Testing
             Array(name.utf8), payload: value.withUnsafeBytes { ValuePayload.dump($0) })
     }
 
-    private func expiringHash(_ name: String, expiry: Int64 = 0) throws -> ImportedKey {
+    private func expiringHash(
+        _ name: String, expiry: Int64 = 0, fieldCount: Int = 1
+    ) throws -> ImportedKey {
         let world = LargeKeyWorld(seed: 1)
-        world.askTarget("HSETEX {t}k PXAT 9000 FIELDS 1 field value")
+        for field in 0..<fieldCount {
+            world.askTarget("HSETEX {t}k PXAT 9000 FIELDS 1 field\(field) value")
+        }
         var reader = ReplyReader()
         reader.append(world.askTarget(bytes: "DUMP {t}k"))
         guard case .bulk(let payload?)? = try reader.next() else {
@@ -66,6 +70,18 @@ import Testing
         guard case .taken(let name)? = try writer.next() else { throw ImportError.protocolBroken }
         #expect(name.bytes == Array("a".utf8))
         #expect(writer.reset("closed").count == 2)
+    }
+
+    @Test func `no request or transaction exceeds the lowest limit of a query buffer`() throws {
+        let longName = String(repeating: "k", count: 1_000)
+        let keys = [
+            string("a", byteCount: (1 << 20) - 20), try expiringHash(longName, fieldCount: 1_000),
+        ]
+        for key in keys {
+            var writer = try valkeyWriter()
+            writer.write(key)
+            #expect(try requests(of: &writer).first?.hasPrefix("DEL ember-import") == true)
+        }
     }
 
     @Test(arguments: [

@@ -53,9 +53,10 @@ package struct ExportTarget: Sendable {
     static let connectionName = "ember-export"
     /// The default of `proto-max-bulk-len`.
     private static let requestByteLimit = 512 << 20
-    /// The lowest `proto-max-bulk-len` that a server can have. No client waits for the target yet,
-    /// so a value up to this size is sent whole, which takes no round trips of its own.
-    private static let wholeByteLimit = 1 << 20
+    /// No client waits for the target yet, so a value up to this size is sent whole, which takes no
+    /// round trips of its own. With the rest of its request, it stays below 1 MiB. That is the
+    /// lowest `client-query-buffer-limit` that a server can have.
+    private static let wholeByteLimit = 960 << 10
 
     /// - Parameters:
     ///   - primaries: The reports of all primaries of the target.
@@ -89,6 +90,7 @@ package struct ExportTarget: Sendable {
         guard !key.isStream else { return false }
         return key.payload?.count ?? 0 > Self.wholeByteLimit
             || key.valueByteCount(ifAbove: Self.wholeByteLimit) != nil
+            || needsCommands(for: key) && HashTransaction.byteCount(of: key) > Self.wholeByteLimit
     }
 
     /// Whether the target cannot take the value by `RESTORE`.

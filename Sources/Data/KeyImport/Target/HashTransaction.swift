@@ -10,6 +10,25 @@ import RESPCodec
 /// No command depends on a reply, so many such hashes share a round trip. All commands name the
 /// same key, so a cluster accepts the transaction too.
 enum HashTransaction {
+    /// The other words of the commands for one field, and the server's pointers to all words.
+    private static let fieldOverhead = 128
+
+    /// About the most that the server holds until `EXEC`. All of it counts against the server's
+    /// `client-query-buffer-limit`, and it can be many times the size of the value.
+    static func byteCount(of key: ImportedKey) -> Int {
+        var byteCount = 0
+        // Writing the value reports a malformed one.
+        try? key.payload?.withUnsafeBytes { payload in
+            let type = try ValuePayload.validatedType(of: payload)
+            var reader = RDBReader(valueOf: payload)
+            try ElementDecoder.read(type, &reader) { field in
+                byteCount += field.name.count + field.value.count + fieldOverhead
+                if field.expiry != nil { byteCount += key.name.count + field.name.count }
+            }
+        }
+        return byteCount
+    }
+
     /// - Returns: The number of replies that the transaction gets.
     static func write(_ key: ImportedKey, to bytes: inout [UInt8]) throws(ImportError) -> Int {
         var commands = request("MULTI")
