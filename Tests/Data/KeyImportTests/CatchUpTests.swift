@@ -107,6 +107,7 @@ import Testing
         #expect(world.job.copyPhase == .following)
         #expect(world.blocker.contains("writes were not stopped"), "\(world.blocker)")
         #expect(world.blocker.contains("which takes about"), "\(world.blocker)")
+        #expect(world.blocker.contains("--verify"), "\(world.blocker)")
         try world.cutOver()
     }
 

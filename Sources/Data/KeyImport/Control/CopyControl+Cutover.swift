@@ -171,16 +171,13 @@ extension CopyControl {
     private func awaitCatchUp(_ rest: String, since start: Instant, _ session: ImportSession) {
         let waited = start.duration(to: time.instant)
         guard waited < Self.catchUpLimit else {
-            let advice =
-                "slow down the clients that change many keys or large values and try again, "
-                + "or accept a longer pause by cutting over with verify"
-                + (record.abilities?.feed == .tracking
-                    ? ", or import with the feed 'replication'" : "")
+            // The trouble may be long past, because it is kept for as long as any key waits.
             let trouble = hasFreshLog ? session.progress.trouble : "there is no quorum"
+            let reasons = [rest, trouble, adviceToCatchUp].compactMap(\.self)
             return abandon(
                 """
-                the copy has not caught up within one minute, so writes were not stopped; \(rest); \
-                \(trouble ?? advice)
+                the copy has not caught up within one minute, so writes were not stopped; \
+                \(reasons.joined(separator: "; "))
                 """)
         }
         if waited >= Self.catchUpReportDelay {
@@ -190,6 +187,16 @@ extension CopyControl {
         }
         cutover?.blockedSince = nil
         cutover?.step = .waiting(until: time.instant.advanced(by: Self.catchUpInterval))
+    }
+
+    /// Slowing a client down seldom helps, because any change to a large value copies all of it.
+    private var adviceToCatchUp: String {
+        var ways = ["stop the clients that change large values or many keys and cut over again"]
+        if cutover?.verifies == false {
+            ways.append("accept a longer pause by cutting over with --verify")
+        }
+        if record.abilities?.feed == .tracking { ways.append("import with the feed 'replication'") }
+        return ways.joined(separator: ", or ")
     }
 
     private func stopWriters(_ session: ImportSession) {
@@ -345,7 +352,11 @@ extension CopyControl {
             if result.differenceCount > 0 { abandonComparison(session) }
             return
         }
-        guard session.isListing, result.keyCount != cutover.comparedKeyCount else { return }
+        // Many large values may be left after the listing. But writers that have not stopped could
+        // name further keys for ever.
+        let areWritersHeld = cutover.method != .statement && result.differenceCount == 0
+        guard session.isListing || areWritersHeld, result.keyCount != cutover.comparedKeyCount
+        else { return }
         self.cutover?.comparedKeyCount = result.keyCount
         self.cutover?.deadline = time.instant.advanced(by: Self.timeLimit)
     }
