@@ -15,17 +15,14 @@ acknowledged write until the reply that reports the success.
 
 import contextlib
 import os
-import queue
 import random
-import socket
-import socketserver
-import threading
 import time
 
 from Tests.Benchmarks.benchmark import Benchmark, turns
 from Tests.System.Clients.moves import expiry_time, value
 from Tests.System.Support.cluster import Cluster
-from Tests.System.Support.processes import HOST, Repeater, wait_until
+from Tests.System.Support.links import DelayedLink
+from Tests.System.Support.processes import Repeater, wait_until
 from Tests.System.Support.resp import Refusal, load
 from Tests.System.Support.servers import Peer
 from Tests.System.Support.tools import Failure, report
@@ -35,48 +32,6 @@ PAUSE_BAR = 2
 ROUND_TRIP = 0.010
 # A cutover waits a minute for the copy to catch up, and another for the last keys.
 CUTOVER_LIMIT = 130
-
-
-class DelayedLink(socketserver.ThreadingTCPServer):
-    """Stands for a distant server. Requests arrive late, but do not wait for each other."""
-
-    daemon_threads = True
-
-    def __init__(self, server, delay):
-        super().__init__((HOST, 0), None)
-        self.endpoint = server.endpoint
-        self.delay = delay
-        self.address = f"{HOST}:{self.server_address[1]}"
-
-    def __enter__(self):
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-        return self
-
-    def __exit__(self, *_):
-        self.shutdown()
-        self.server_close()
-
-    def finish_request(self, request, client_address):
-        with socket.create_connection(self.endpoint) as server:
-            threading.Thread(target=self.relay, args=(server, request, 0), daemon=True).start()
-            self.relay(request, server, self.delay)
-
-    def relay(self, source, target, delay):
-        arrived = queue.SimpleQueue()
-
-        def receive():
-            with contextlib.suppress(OSError):
-                while data := source.recv(1 << 18):
-                    arrived.put((time.monotonic() + delay, data))
-            arrived.put(None)
-
-        threading.Thread(target=receive, daemon=True).start()
-        with contextlib.suppress(OSError):
-            target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            for due, data in iter(arrived.get, None):
-                time.sleep(max(0, due - time.monotonic()))
-                target.sendall(data)
-            target.shutdown(socket.SHUT_RDWR)
 
 
 class Strings:

@@ -11,26 +11,20 @@ import time
 import pytest
 
 from Tests.System.Clients.moves import (
-    LARGE, SIZES, Application, Side, all_contents, expect_equal, fill)
+    LARGE, SIZES, Application, Side, all_contents, expect_equal, fill, program)
 from Tests.System.Support.cluster import Cluster, PeerCluster
 from Tests.System.Support.processes import Repeater, wait_until
 from Tests.System.Support.resp import SLOTS, Client, load, slot_of
 from Tests.System.Support.servers import (
     Peer, Problem, credentials, with_archive, with_tls, with_token)
-from Tests.System.Support.tools import Unavailable, name_of, programs_in, report, run
+from Tests.System.Support.tools import report, run
 
 # In seconds: how long writes may stop at a cutover.
 PAUSE_BAR = 2
 OVERRIDE = "?override=loses_keys"
 # The rules that the manual lists for the user on the target.
 TARGET_RULES = "~* +@write +@keyspace +@transaction +info +select +function".split()
-
-
-def program(name):
-    for path in programs_in("EMBER_TEST_SERVERS"):
-        if name_of(path).startswith(name):
-            return path
-    raise Unavailable(f"EMBER_TEST_SERVERS names no {name}")
+CLUSTER_RULES = "+cluster|nodes +cluster|slots +cluster|getkeysinslot".split()
 
 
 def standalone(name=None, **settings):
@@ -232,8 +226,10 @@ def test_an_export_follows_the_failover_and_the_resharding_of_a_redis_cluster():
     with PeerCluster(3, 1, cluster_node_timeout=3_000) as peers, Cluster(2) as cluster:
         ours, theirs = Side(cluster.nodes), Side(peers.nodes)
         fill(ours, expires_fields=False)
+        for peer in peers.nodes:
+            peer.ask("ACL SETUSER", "export", "on", ">secret", *TARGET_RULES, *CLUSTER_RULES)
         with Application(ours, expires_fields=False) as application:
-            job = begin(cluster, peers.nodes[0])
+            job = begin(cluster, peers.nodes[0], username="export", password="secret")
             first, second, third = peers.primaries()
             run("redis-cli", "--cluster", "reshard", first.address, "--cluster-from", first.id,
                 "--cluster-to", second.id, "--cluster-slots", 200, "--cluster-yes")

@@ -4,8 +4,8 @@ import contextlib
 
 import pytest
 
-from Tests.System.Clients.moves import Side, expect_equal
-from Tests.System.Clients.test_export import begin, cut_over, program, standalone
+from Tests.System.Clients.moves import Side, expect_equal, program
+from Tests.System.Clients.test_export import begin, cut_over, standalone
 from Tests.System.Support.cluster import Cluster, PeerCluster
 from Tests.System.Support.resp import load
 
