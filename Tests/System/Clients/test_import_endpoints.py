@@ -5,7 +5,7 @@ EMBER_TEST_SERVERS must name a Valkey and a Redis 8.
 
 import pytest
 
-from Tests.System.Clients.test_import_managed import program
+from Tests.System.Clients.moves import program
 from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.processes import HOST, free_ports, wait_until
 from Tests.System.Support.servers import Peer, Problem, credentials

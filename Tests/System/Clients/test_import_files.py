@@ -9,7 +9,7 @@ import shutil
 
 import pytest
 
-from Tests.System.Clients.test_import_managed import program
+from Tests.System.Clients.moves import program
 from Tests.System.Support.cluster import Cluster, PeerCluster
 from Tests.System.Support.processes import wait_until
 from Tests.System.Support.servers import Peer, Problem

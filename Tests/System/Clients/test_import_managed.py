@@ -20,7 +20,7 @@ MANAGED = "~* &* +@all -psync -sync -config -client|pause"
 ALWAYS = "~* +info +dump +pexpiretime +scan"
 FEEDS = {"replication": "+replconf +psync +client|pause",
          "tracking": "+client|tracking +ping +function|dump +subscribe &ember-import"}
-FOR_CLUSTER = "+cluster|nodes +cluster|getkeysinslot +asking"
+FOR_CLUSTER = "+cluster|nodes +cluster|slots +cluster|getkeysinslot +asking"
 
 
 def allow(servers, rules):
@@ -144,6 +144,8 @@ def test_the_rules_of_the_manual_suffice_for_a_server(name, feed):
         # It reports only the time that is left.
         rules = rules.replace("+pexpiretime", "+pttl").replace("+function|dump", "")
         tolerance_ms = 2_000
+        # Its new users have all channels, and it refuses to add one to them.
+        rules = rules.replace("&ember-import", "")
     with Peer(program(name), cluster_enabled="no") as source:
         allow([source], rules)
         import_while_writing([source], feed, "databases", tolerance_ms=tolerance_ms)
