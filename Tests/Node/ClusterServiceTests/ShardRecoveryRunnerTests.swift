@@ -47,4 +47,30 @@ import Testing
         #expect(wasProposed { $0.map(\.reason) == [refusal] })
         #expect(control.published.view.state.jobs[id]?.blockers == [])
     }
+
+    @Test func `an error whose text keeps changing is reported once`() async throws {
+        var draft = draftBeforeRemoval()
+        let errors = (0...2).map { ClusterError.notReady("attempt \($0)") }
+        draft.apply(.blockJob(id, [JobBlocker(address: "former:1", reason: errors[0])]))
+        // The answers to a step, to its report, and to the next step. The third step succeeds.
+        let control = ScriptedControl(
+            draft,
+            answers: [
+                .failure(errors[1]), .success(.applied(.changed, revision: draft.applied)),
+                .failure(errors[2]),
+            ])
+        let loop = Task { await ShardRecoveryRunner(ClusterService(control)).run() }
+        while control.published.view.state.jobs[id]?.blockers != [], !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(10))
+        }
+        loop.cancel()
+        try await ticking({ control.advance(by: .seconds(1)) }, during: { await loop.value })
+        let reported = control.calls.flatMap { call -> [ClusterError] in
+            guard case .propose(let command) = call,
+                case .blockJob(_, let blockers) = command.action
+            else { return [] }
+            return blockers.map(\.reason)
+        }
+        #expect(reported == [errors[1]])
+    }
 }

@@ -7,21 +7,31 @@ import KeyArchive
 /// "An operation can close slots to clients" in DataPath/DESIGN.md). Each step follows from the log
 /// and the archive alone, so the next leader simply continues.
 package struct ShardRecoveryRunner: Sendable {
+    /// A blocker is replaced only after this many times ``ArchiveSettings/interval``, because the
+    /// text of an error may differ with each attempt, and each report is a log entry.
+    private static let blockerDelay = 30
+
     private let service: ClusterService
+    /// When this node has last reported the blocker of each running recovery.
+    private var blockedAt: [JobID: Instant] = [:]
 
     package init(_ service: ClusterService) { self.service = service.acting(for: .node) }
 
     /// Takes the steps of all recoveries while this node leads, until the task is cancelled or the
     /// node stops.
     package func run() async {
+        var runner = self
         while service.isRunning {
             let view = await service.published.view(
                 by: service.deadline(.seconds(60)), satisfying: \.leadsRecovery)
             guard view.leadsRecovery else { continue }
+            runner.blockedAt = runner.blockedAt.filter {
+                view.state.jobs[$0.key]?.status == .running
+            }
             var pause = service.archiveSettings.interval / 20
             for job in view.state.shardRecoveries where service.isRunning {
-                do throws(ClusterError) { try await advance(job, in: view.state) } catch {
-                    await report(error, of: job)
+                do throws(ClusterError) { try await runner.advance(job, in: view.state) } catch {
+                    await runner.report(error, of: job)
                     pause = service.archiveSettings.interval
                 }
             }
@@ -29,7 +39,7 @@ package struct ShardRecoveryRunner: Sendable {
         }
     }
 
-    private func advance(_ job: Job, in state: ClusterState) async throws(ClusterError) {
+    private mutating func advance(_ job: Job, in state: ClusterState) async throws(ClusterError) {
         switch state.nextAction(ofRecovery: job, at: service.wallMilliseconds()) {
         case .wait: break
         case .changeMember(let change):
@@ -63,7 +73,7 @@ package struct ShardRecoveryRunner: Sendable {
     /// Commits a step of a recovery, and returns whether that has succeeded. A concurrent change
     /// may cause a refusal, which does not end the recovery, because the next round chooses its
     /// step anew. The refusal is the job's blocker until then.
-    private func attempt(_ command: ClusterCommand, for job: Job) async -> Bool {
+    private mutating func attempt(_ command: ClusterCommand, for job: Job) async -> Bool {
         do throws(ClusterError) { try await service.commit(command) } catch {
             await block(job, by: error)
             await service.control.sleep(for: service.archiveSettings.interval / 4)
@@ -74,7 +84,7 @@ package struct ShardRecoveryRunner: Sendable {
 
     /// Records the error of a step. A permanent error fails the job. After a temporary one, such as
     /// an unreadable archive, the job keeps waiting without a time limit.
-    private func report(_ error: ClusterError, of job: Job) async {
+    private mutating func report(_ error: ClusterError, of job: Job) async {
         // A failed commit can be ignored here, because the next round gets the same error and
         // reports it again.
         if !error.isRetryable {
@@ -85,9 +95,14 @@ package struct ShardRecoveryRunner: Sendable {
         }
     }
 
-    /// Shows why the job waits. A failed commit is repeated when the next round meets the error.
-    private func block(_ job: Job, by error: ClusterError) async {
-        guard job.blockers.first?.reason != error else { return }
+    /// Shows why the job waits. A failed commit is repeated when a later round meets the error.
+    private mutating func block(_ job: Job, by error: ClusterError) async {
+        if let known = job.blockers.first {
+            let age = blockedAt[job.id]?.duration(to: service.now())
+            let delay = service.archiveSettings.interval * Self.blockerDelay
+            guard known.reason != error, age ?? delay >= delay else { return }
+        }
+        blockedAt[job.id] = service.now()
         let blocker = JobBlocker(address: service.view.selfAddress.resp, reason: error)
         _ = try? await service.commit(.blockJob(job.id, [blocker]))
     }
