@@ -274,12 +274,18 @@ struct Restore: ParsableCommand {
             """
         let settings: ClusterConfigDocument? = try? client.get("/v1/cluster/config")
         let evicts = (settings?.parameters?["maxmemory-policy"] ?? "noeviction") != "noeviction"
-        // Clients may have deleted keys since the slots have opened. A cache evicts some.
+        // Clients may have deleted keys since the slots have opened. Before that, the node has made
+        // its own count, which fails the restore. A cache evicts some keys.
         let hasClients = merges || closes
         guard !hasClients, !evicts, !allowEviction else {
             let isEvicted = !merges && (evicts || allowEviction)
-            let cause = isEvicted ? "; the missing keys were evicted to stay below maxmemory" : ""
-            return Terminal.note("\("warning:", .yellow) \(message)\(cause)")
+            let cause =
+                isEvicted
+                ? "the missing keys were evicted to stay below maxmemory"
+                : """
+                unless clients have deleted them, run the command again with --on-conflict keep
+                """
+            return Terminal.note("\("warning:", .yellow) \(message); \(cause)")
         }
         throw CommandError(
             message,
