@@ -129,6 +129,9 @@ package struct RestoreRequest: Hashable, Sendable {
     package var disabledUsers: [String] = []
     /// Whether the client has asked for the recovery of a lost cluster.
     package var isClusterRecovery = false
+    /// Whether a recovery with users has asked for the latest time. The lost cluster may still be
+    /// archiving, so its window does not show that afterwards. False at feature level 7.
+    package var isOfLatestTime = false
 
     package init(_ reading: ArchiveReading) { self.reading = reading }
 
@@ -294,7 +297,7 @@ extension ArchiveRequest: JobRequest {
         guard let restore else { return .seventh }
         let isOld =
             restore.keys == nil && !restore.revivesCredentials && restore.disabledUsers.isEmpty
-        return isOld && !restore.startsOver ? .seventh : .eighth
+        return isOld && !restore.startsOver && !restore.isOfLatestTime ? .seventh : .eighth
     }
 
     package var requiredRole: AccessRole { .admin }

@@ -16,7 +16,9 @@ import WireCodec
         reviving.revivesCredentials = true
         var disabling = request
         disabling.disabledUsers = ["app", "default"]
-        for changed in [reviving, disabling] {
+        var latest = request
+        latest.isOfLatestTime = true
+        for changed in [reviving, disabling, latest] {
             #expect(try RestoreRequest(wireBytes: changed.wireBytes) == changed)
             #expect(ArchiveRequest(.restore(changed)).level == .eighth)
         }

@@ -3,7 +3,8 @@
 import pytest
 
 from Tests.System.Support.cluster import Cluster
-from Tests.System.Support.processes import wait_until
+from Tests.System.Support.processes import Repeater, wait_until
+from Tests.System.Support.resp import load
 from Tests.System.Support.servers import with_archive, with_token
 
 
@@ -76,4 +77,24 @@ def test_the_recovery_of_the_latest_time_keeps_the_last_credentials(lost, source
     settings, commands = lost
     with Cluster(1, **settings) as cluster:
         cluster.emberctl(*commands[source], "--yes")
+        assert logins(cluster) == ([("app", "new")], ["app"])
+
+
+def test_the_latest_time_keeps_credentials_while_the_old_cluster_still_archives(tmp_path):
+    def archived_until():
+        return old.get("/v1/archive")["windows"][-1]["end_at"]
+
+    settings = with_token() | with_archive(tmp_path)
+    with Cluster(1, **settings) as old, Cluster(1, **settings) as cluster:
+        wait_until(lambda: old.get("/v1/archive")["windows"], "a window", 60)
+        old.make_token("app", "admin")
+        old.call("PATCH", "/v1/users/app", {"passwords": ["new"]})
+        # With so many keys, the window advances during the plan, and again before the users are
+        # restored.
+        load(old.nodes[0], ((b"SET", b"%d" % number, b"value") for number in range(1_000_000)))
+        create_point(old, "late")
+        before = archived_until()
+        with Repeater(lambda: old.nodes[0].ask("INCR", "counter"), pause=0.05):
+            cluster.emberctl("recover", "cluster", "--at", "latest", "--yes")
+        assert archived_until() > before
         assert logins(cluster) == ([("app", "new")], ["app"])

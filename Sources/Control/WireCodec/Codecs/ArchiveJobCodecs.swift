@@ -102,6 +102,7 @@ extension RestoreRequest: WireCodable {
         writer.tagged(2, flag: revivesCredentials)
         writer.tagged(3, disabledUsers.isEmpty ? nil : UserNames(disabledUsers))
         writer.tagged(4, flag: startsOver)
+        writer.tagged(5, flag: isOfLatestTime)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -110,6 +111,7 @@ extension RestoreRequest: WireCodable {
         revivesCredentials = try reader.taggedFlag(2, "revives credentials")
         disabledUsers = try reader.tagged(3, "disabled users", as: UserNames.self)?.names ?? []
         startsOver = try reader.taggedFlag(4, "starts over")
+        isOfLatestTime = try reader.taggedFlag(5, "is of the latest time")
     }
 
     /// For a step of a shard's recovery. Other fields follow the request there, and a reader would

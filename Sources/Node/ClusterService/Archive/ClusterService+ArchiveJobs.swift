@@ -72,6 +72,7 @@ extension ClusterService {
             restore.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
             restore.revivesCredentials = restore.takesUsers && policy.revivesCredentials
             restore.disabledUsers = earlier.disabledUsers
+            restore.isOfLatestTime = earlier.isOfLatestTime
             return ArchiveRequest(.restore(restore))
         }
         let isForeign = request.cluster ?? state.id != state.id
@@ -86,6 +87,9 @@ extension ClusterService {
         restore.parts = parts
         if restore.takesUsers {
             restore.revivesCredentials = request.policy.revivesCredentials
+            restore.isOfLatestTime =
+                request.isClusterRecovery && request.moment == .latest
+                && state.featureLevel != .seventh
             try await noteAccess(in: &restore, for: state)
         } else if !request.policy.skipped.contains(.users) {
             try await requireProtection(ofKeysIn: restore.reading, in: state)

@@ -17,7 +17,8 @@ extension ClusterService {
         let reading = request.reading
         guard request.isClusterRecovery, !reading.cuts.isEmpty,
             let catalog = try await catalog(of: reading.cluster), let last = catalog.states.last,
-            request.isPerShard || reading.time >= catalog.window.last?.end ?? .max,
+            request.isPerShard || request.isOfLatestTime
+                || reading.time >= catalog.window.last?.end ?? .max,
             // A later backup shows that the cluster went on without archiving its users.
             catalog.backups.allSatisfy({ $0.startedAt <= max(last.time, reading.time) })
         else { return AccessState() }

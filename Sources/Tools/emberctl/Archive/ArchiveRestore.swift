@@ -100,8 +100,12 @@ extension RestoreRequestDocument {
             guard let preview = plan.restore else { return }
             let taken = preview.with ?? []
             var confirmed = body
-            if at == "latest" { confirmed.at = preview.at }
-            if recover_cluster == true { confirmed.cluster_id = preview.source_cluster_id }
+            if recover_cluster == true {
+                // A recovery keeps `latest`, because the users of an earlier time are disabled.
+                confirmed.cluster_id = preview.source_cluster_id
+            } else if at == "latest" {
+                confirmed.at = preview.at
+            }
             confirmed.with = taken
             confirmed.skip = RestoredPart.allCases.map(\.rawValue).filter { !taken.contains($0) }
             try request.setBody(confirmed)
