@@ -170,6 +170,10 @@ def test_a_point_replaces_the_keys_of_a_pattern(page, cluster):
     forecast(page, Created=0, Replaced=10, Kept=0)
     assert page.run("$('dialog .primary').matches('.danger') && !$('[name=time]').offsetParent")
     page.see("--with functions", "dialog")
+    assert sorted(page.run("$$('.forecast li').map((one) => one.innerText)")) == USERS[10:20]
+    page.type("dialog [name=credentials]", "revive")
+    page.see("--revive-credentials", "dialog")
+    forecast(page, Created=0, Replaced=10, Kept=0)
     page.portraits("dialog-restore")
     page.dismiss()
     page.act("Restore", "10 keys", 'tr:has([title$=" before-deployment"])', pattern="user:1?",
