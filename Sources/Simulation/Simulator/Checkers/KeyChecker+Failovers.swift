@@ -37,16 +37,28 @@ extension KeyChecker {
         }
     }
 
+    /// Whether an operator forces the shard onto a replica that only the floor keeps listed. The
+    /// primary may have executed writes that still wait for that replica.
+    private func isForcedOntoAbsent(_ failover: Failover, in world: World) -> Bool {
+        guard failover.account.mode != .graceful else { return false }
+        let shards = world.nodes.compactMap { $0.process?.engine.state.shards[failover.shard] }
+        let successor = failover.successor.id
+        return shards.contains {
+            $0.primarySince == failover.primarySince && $0.isInSync(anyOf: [successor])
+                && !$0.isActive(successor)
+        }
+    }
+
     /// A handover loses nothing, and a failover loses no more than its record says.
     ///
     /// The offsets are those of the former primary's part of the stream.
     func judge(_ failover: Failover, ofWritesFrom start: UInt64, to end: UInt64, in world: World) {
-        let isRestarted = hasRestarted(failover, in: world)
+        let mayBeAhead =
+            hasRestarted(failover, in: world) || isForcedOntoAbsent(failover, in: world)
         // The manual: with `sync`, `lost_bytes` "is 0 if the new primary has every acknowledged
-        // write". A primary that died may have executed more. ``KeptWriteChecker`` checks the
-        // acknowledged ones.
-        let mayHaveMore =
-            isRestarted && world.storage.hasPromises && failover.account.lostBytes == 0
+        // write". The primary may have executed more. ``KeptWriteChecker`` checks the acknowledged
+        // ones.
+        let mayHaveMore = mayBeAhead && world.storage.hasPromises && failover.account.lostBytes == 0
         guard
             failover.account.fence == .released && !mayHaveMore
                 || namesLossOfDead(failover, in: world)
