@@ -4,8 +4,9 @@ import pytest
 
 from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.processes import Repeater, wait_until
-from Tests.System.Support.resp import load
 from Tests.System.Support.servers import with_archive, with_token
+
+FILL = "for n = 1, 10000 do redis.call('SET', KEYS[1] .. n, n) end"
 
 
 def create_point(cluster, name):
@@ -91,7 +92,8 @@ def test_the_latest_time_keeps_credentials_while_the_old_cluster_still_archives(
         old.call("PATCH", "/v1/users/app", {"passwords": ["new"]})
         # With so many keys, the window advances during the plan, and again before the users are
         # restored.
-        load(old.nodes[0], ((b"SET", b"%d" % number, b"value") for number in range(1_000_000)))
+        for batch in range(50):
+            old.nodes[0].ask("EVAL", FILL, 1, f"{{{batch}}}")
         create_point(old, "late")
         before = archived_until()
         with Repeater(lambda: old.nodes[0].ask("INCR", "counter"), pause=0.05):
