@@ -472,7 +472,8 @@ groups:
             cluster's history
           action: >-
             Check that the archive volume is mounted. If it is, check --archive-url, stop any copy
-            of the cluster, and POST /v1/archive/reset.
+            of the cluster, and POST /v1/archive/reset. Never reset it from the side that a quorum
+            recovery has abandoned.
 
       # The node compares its latency with the cluster setting slow_latency_ms.
       - alert: NodeSlow
