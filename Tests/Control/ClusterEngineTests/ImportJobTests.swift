@@ -39,8 +39,9 @@ import Testing
         cluster.kill(2)
         if comesBack { cluster.start(2) }
         let cause = comesBack ? "has restarted" : "is down"
+        let advice = isExport ? "the target keeps the keys that it has" : "start it again"
         let reason =
-            "the operation was running on node \(cluster.node(2)), which \(cause); start it again"
+            "the operation was running on node \(cluster.node(2)), which \(cause); \(advice)"
         #expect(try end(of: job, in: cluster).status == .failed(.notReady(reason)))
     }
 

@@ -174,9 +174,9 @@ import WireCodec
                 == RaftConfiguration(voters: [stored.identity.raftID]))
         #expect(log.hardState == HardState(term: Term(3), votedFor: stored.identity.raftID))
         #expect(log.isForced)
-        // The next claim gives the archive a gap.
+        // The next leader takes the archive over, after a gap.
         let state = try ClusterState(after: [], from: log.snapshot, of: stored.identity.cluster)
-        #expect(!state.archive.isOn && !state.archive.pending.isEmpty)
+        #expect(state.archive.awaitsTakeover && !state.archive.pending.isEmpty)
         let again = try DataDirectory.forceNewConfiguration(in: directory("a"))
         #expect(again.count == 1 && again[0].contains("nothing was changed"))
     }
