@@ -12,6 +12,17 @@ import Testing
         Instant.zero.advanced(by: .milliseconds(milliseconds))
     }
 
+    // MARK: Rechecks
+
+    @Test func `a recheck lists many small slots at a time, and few large ones`() {
+        var rechecks = RecheckState()
+        #expect(rechecks.listingLimit == 32)
+        for _ in 0..<32 { rechecks.noteListing(nameCount: 1) }
+        #expect(rechecks.listingLimit == 1_024)
+        rechecks.noteListing(nameCount: 5_000)
+        #expect(rechecks.listingLimit == 32)
+    }
+
     // MARK: Reads
 
     @Test func `a key that is named during its read is not requested twice`() throws {

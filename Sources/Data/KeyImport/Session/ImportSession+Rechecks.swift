@@ -29,7 +29,22 @@ struct RecheckState {
     /// When the session learned that a database was emptied or swapped.
     var replacedAt: [Database: Instant] = [:]
 
+    /// About how many keys the latest listed slots had. It begins high, so that the names of many
+    /// large slots do not come at once.
+    var usualNameCount = 1_024
+
+    /// The number of names that the listings of one primary should bring at a time.
+    private static let listedNameLimit = 32_768
+
     var backlog: Int { slots.count + refusedSlots.count + targetScans.backlog }
+
+    /// Slots that a primary lists at a time. Each round of listings waits behind the writes of
+    /// changed keys, so small slots must not take many rounds.
+    var listingLimit: Int { min(1_024, max(32, Self.listedNameLimit / usualNameCount)) }
+
+    mutating func noteListing(nameCount: Int) {
+        usualNameCount = max(nameCount, usualNameCount * 7 / 8, 1)
+    }
 
     mutating func retryRefused() {
         slots = slots.union(exchange(&refusedSlots, with: SlotSet()))
@@ -38,9 +53,6 @@ struct RecheckState {
 }
 
 extension ImportSession {
-    /// Slots that a primary lists at a time.
-    private static let listingLimit = 32
-
     /// Whether one side has yet to name its keys.
     var isListing: Bool {
         rechecks.backlog > 0 || targets.contains { $0.writer.listingCount > 0 }
@@ -143,7 +155,7 @@ extension ImportSession {
         guard rechecks.backlog > 0, !isFull,
             sources.allSatisfy({ $0.values.backlog < KeyScans.backlogLimit })
         else { return }
-        while targets.allSatisfy({ $0.writer.listingCount < Self.listingLimit }),
+        while targets.allSatisfy({ $0.writer.listingCount < rechecks.listingLimit }),
             let slot = rechecks.slots.removeFirst()
         {
             if let target = target(of: slot) {

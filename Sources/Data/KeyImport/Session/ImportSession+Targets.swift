@@ -112,7 +112,9 @@ extension ImportSession {
             progress.trouble = "\(targets[number].node.name): \(reason)"
             export?.refusedAt = time.instant
             retryLater(key)
-        case .listed(_, let names?): for name in names { probe(KeyName(name)) }
+        case .listed(_, let names?):
+            rechecks.noteListing(nameCount: names.count)
+            for name in names { probe(KeyName(name)) }
         case .listed(let slot, nil): rechecks.refusedSlots.insert(slot)
         case .scanned(let reply): take(scanned: reply)
         case .unselected(let reason):
