@@ -50,7 +50,7 @@ import Testing
         #expect(command("FUNCTION RESTORE 0123456789") == .leavesOut(damaged))
     }
 
-    @Test func `a source that asks for the offset gets it at once`() throws {
+    @Test func `a source that asks for the offset gets 0 at once`() throws {
         let stream = SourceStream()
         _ = stream.greeting(nil, at: .zero)
         let file = RDBSample().file
@@ -58,7 +58,7 @@ import Testing
         stream.receive(Array("+OK\r\n+FULLRESYNC h 5\r\n$\(file.count)\r\n".utf8) + file)
         while try stream.next() != nil {}
         stream.receive(question)
-        #expect(try stream.next() == .ask(request("REPLCONF", "ACK", "\(5 + question.count)")))
+        #expect(try stream.next() == .ask(request("REPLCONF", "ACK", "0")))
     }
 
     @Test func `what is not understood is named`() {
