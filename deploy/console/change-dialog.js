@@ -258,6 +258,7 @@ export function stepView({ action, subject, shard_id, slots, slot_count, reason 
     set_spec: "Store the spec",
     back_up: "Back up all shards",
     import_keys: ["Import the keys of shard ", it],
+    export_keys: ["Copy the keys to ", it, ", and keep them current"],
     set_backup_schedule: ["Store the schedule ", it],
     reset_archive: "Reset the archive",
   }[action];

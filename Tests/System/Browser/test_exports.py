@@ -35,6 +35,7 @@ def test_a_halted_export_is_resumed_or_cancelled(tmp_path, pytestconfig):
         page.portraits("halted-export")
         page.click("Resume")
         page.see("2 keys of the target would be deleted, and 1 key replaced", "dialog .plan")
+        page.see(f"Copy the keys to {target.address}", "dialog .steps")
         assert page.run("$('dialog .primary').disabled")
         page.click("Override: loses keys", "dialog")
         page.see("--override loses_keys", "dialog")
