@@ -3,8 +3,9 @@ among the manifests, which is about a day of use. A change of leader, `backup ve
 `recover cluster` are then compared with those of an archive without these markers.
 
 `day`: an archive of this build, which also has the markers of its signposts and of a run of
-segments. `upgraded`: an archive that release 0.8.0 has written, at feature level 7. The first run
-of that part compiles the release, unless OLD_NODE names its ember-node.
+segments. `upgraded`: an archive that release 0.8.0 has written, at feature level 7. `finalized`:
+the same after `upgrade finalize`. The first run of these two parts compiles the release, unless
+OLD_NODE names its ember-node.
 """
 
 import contextlib
@@ -145,7 +146,8 @@ def other_objects(shard_id: str, count: int) -> Iterator[str]:
 
 
 @contextlib.contextmanager
-def aged_archive(count: int, has_markers: bool, is_upgraded: bool) -> Iterator[Archive]:
+def aged_archive(count: int, has_markers: bool, part: str) -> Iterator[Archive]:
+    is_upgraded = part != "day"
     build = builds.previous() if is_upgraded else builds.current()
     with VersionedBucket() as bucket, BucketCluster(bucket, 3, **build._asdict()) as cluster:
         archive = Archive(bucket, cluster)
@@ -157,6 +159,10 @@ def aged_archive(count: int, has_markers: bool, is_upgraded: bool) -> Iterator[A
                 upgrade(cluster)
             if has_markers:
                 archive.add_markers(manifests(count))
+            if part == "finalized":
+                cluster.emberctl("upgrade", "finalize", "--durability", "sync", "--yes")
+                wait_until(bucket.path(f"{archive.folder}/0-index").exists, "the index", 120,
+                           cluster, 0.5)
             if has_markers and not is_upgraded:
                 # In real use, the sweep that deleted the run would have left its record.
                 archive.change_leader()
@@ -176,7 +182,7 @@ def upgrade(cluster: BucketCluster) -> None:
         cluster.await_health()
 
 
-def compare(options: Options, table: Table, what: str, is_upgraded: bool) -> None:
+def compare(options: Options, table: Table, what: str, part: str) -> None:
     count = options.size(options.markers, 2_000)
 
     def add_row(name: str, measure: Callable[[Archive], float]) -> None:
@@ -185,8 +191,8 @@ def compare(options: Options, table: Table, what: str, is_upgraded: bool) -> Non
                       RATIO_MIN)
 
     with contextlib.ExitStack() as stack:
-        old = stack.enter_context(aged_archive(count, True, is_upgraded))
-        fresh = stack.enter_context(aged_archive(count, False, is_upgraded))
+        old = stack.enter_context(aged_archive(count, True, part))
+        fresh = stack.enter_context(aged_archive(count, False, part))
         add_row("change of leader", lambda archive: timed(archive.change_leader))
         add_row("backup verify", lambda archive: timed(archive.verify))
         for node in old.cluster.nodes + fresh.cluster.nodes:
@@ -195,6 +201,7 @@ def compare(options: Options, table: Table, what: str, is_upgraded: bool) -> Non
 
 
 BENCHMARK = Benchmark(
-    {"day": lambda options, table: compare(options, table, "a day old", False),
-     "upgraded": lambda options, table: compare(options, table, "from 0.8.0", True)},
+    {"day": lambda options, table: compare(options, table, "a day old", "day"),
+     "upgraded": lambda options, table: compare(options, table, "from 0.8.0", "upgraded"),
+     "finalized": lambda options, table: compare(options, table, "finalized", "finalized")},
     rounds=5, markers=80_000)
