@@ -312,6 +312,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case damagedTimesStay = "damaged-times-stay"
     case mergedObjectRemoved = "merged-object-removed"
     case closureConfirmedEarly = "closure-confirmed-early"
+    /// A takeover leaves the number of the abandoned side's next manifest free.
+    case takeoverSkipsNumber = "takeover-skips-number"
 
     /// Whether this bug is switched on in the current simulation.
     @inlinable

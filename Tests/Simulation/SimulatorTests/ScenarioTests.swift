@@ -95,6 +95,16 @@ import Testing
         #expect(try run.count(of: "recoveries") == 2)
     }
 
+    @Test(arguments: ["kill", "cut"])
+    func `the survivors take the archive over from dead and running nodes`(loss: String) throws {
+        let folder = try TemporaryDirectory()
+        try folder.write(Array("2.0 quorum \(loss) 2\n6.0 quorum ask 1\n".utf8), to: "faults")
+        let run = try PassedRun("archive-takeover", seed: 11, ["--schedule", folder("faults")])
+        #expect(try run.count(of: "takeovers") == 1)
+        // The request of a dead node may have been on its way.
+        #expect(try (run.count(of: "abandonedManifests") > 1) == (loss == "cut"))
+    }
+
     @Test func `a replica gets the effects that have spilled during its copy`() throws {
         #expect(try PassedRun("databases", seed: 40_040).count(of: "spills") > 0)
     }

@@ -4,7 +4,7 @@
 // other side, because the number of its next manifest is then taken.
 
 import ClusterEngine
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 import KeyArchive
 
 extension ArchiveLeader {
@@ -20,6 +20,7 @@ extension ArchiveLeader {
         let appliedIndex = catalog.appliedIndex
         catalog.adopt(after: state.archive.summary.manifest, at: service.wallMilliseconds())
         catalog.appliedIndex = appliedIndex
+        if Mutant.takeoverSkipsNumber.isPlanted { catalog.number += 1 }
     }
 
     /// Reads the manifests that the other side has written since the search for the last one. That

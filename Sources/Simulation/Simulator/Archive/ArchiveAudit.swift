@@ -46,7 +46,7 @@ struct ArchiveAudit {
         let end = catalog.recordedWindow.last?.end ?? 0
         if !TimeMark.isSetback(from: end, to: world.wallMilliseconds) {
             for cut in reading.cuts where sources.contains(where: { $0.cut.shard == cut.shard }) {
-                check(cut, at: time, mustBeLast: owners.contains(cut.shard))
+                check(cut, at: time, over: reading.backup, mustBeLast: owners.contains(cut.shard))
             }
             for index in holders.indices { checkOwner(of: index, in: reading) }
         }
@@ -149,7 +149,7 @@ struct ArchiveAudit {
     }
 
     /// Marks that follow no effects may be left out.
-    private func check(_ cut: StreamCut, at time: Int64, mustBeLast: Bool) {
+    private func check(_ cut: StreamCut, at time: Int64, over base: JobID, mustBeLast: Bool) {
         // A primary also archives the marks that its predecessors have left it.
         let marks = recorder.path(to: cut.position).flatMap {
             recorder.stream(of: $0.history)?.marks.map(\.cut) ?? []
@@ -161,7 +161,9 @@ struct ArchiveAudit {
                 .wrongRestoreMark, "\(time) is cut at \(cut.text), which is no earlier mark")
         }
         guard mustBeLast else { return }
-        let path = recorder.survivingPath(of: cut.shard)
+        let foreign = world.checker(ArchiveTakeoverChecker.self)?.foreignRevisions(
+            over: catalog.backup(base))
+        let path = recorder.survivingPath(of: cut.shard, ignoring: foreign ?? 0..<0)
         let isLost = !path.contains { $0.history == cut.history && $0.offset >= cut.offset }
         // The manual, about a clock that is wrong: "its timestamps are wrong by the same amount".
         let leap = path.flatMap { recorder.stream(of: $0.history)?.marks.map(\.cut) ?? [] }

@@ -42,6 +42,8 @@ struct GapCauses {
     /// When the archive was last off or being reset, and the log's manifest at that time.
     private var suspendedAt: Int64 = 0
     private var suspendedManifest: UInt64 = 0
+    /// The first manifest of the survivors of a lost quorum.
+    private var takeoverManifest: UInt64?
     /// The shards that have slots.
     private(set) var owners: Set<ShardID> = []
     /// The revision at which each shard gave its last slots away, until the archive has passed it.
@@ -81,6 +83,12 @@ struct GapCauses {
         guard !state.archivesStreams || state.archive.adoptsLocation else { return }
         suspendedAt = time
         suspendedManifest = state.archive.summary.manifest
+    }
+
+    /// `lost-quorum.md`: an archive "has a gap until the cluster has made a new backup".
+    mutating func noteTakeover(by catalog: Catalog, at time: Int64) {
+        suspendedAt = time
+        takeoverManifest = catalog.number
     }
 
     mutating func noteDamage(at node: SimNode) { damagedNodes.insert(node.index) }
@@ -141,8 +149,10 @@ struct GapCauses {
     // MARK: Queries
 
     /// "`continuous_archive` was turned off", or "The archive was reset". One manifest may have
-    /// been on its way by then.
-    func closesStreams(_ catalog: Catalog) -> Bool { catalog.number <= suspendedManifest + 2 }
+    /// been on its way by then. A takeover closes the streams too.
+    func closesStreams(_ catalog: Catalog) -> Bool {
+        catalog.number <= suspendedManifest + 2 || catalog.number == takeoverManifest
+    }
 
     /// "A shard that is removed or fails right after giving up its last slots can also leave a gap
     /// of a few seconds".

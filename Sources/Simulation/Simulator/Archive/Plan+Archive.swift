@@ -177,6 +177,31 @@ extension Plan {
         return plan
     }
 
+    /// The cluster loses its quorum. The lost nodes are dead, or are cut off and go on archiving.
+    /// Each shard has three members, so most runs leave it one on either side.
+    static func takingArchiveOver(_ random: inout SplitMix64) -> Plan {
+        var cluster = varied(nodeCount: 1 + random.below(2), &random)
+        cluster.drawReplicas(&random)
+        cluster.spareCount = 2 * cluster.nodeCount
+        cluster.replicaCount = cluster.spareCount
+        cluster.hasWitness = random.chance(700)
+        cluster.workload.largeUnitByteLimit = 2_000
+        let loss = time(2_000 + random.below(2_000))
+        let request = loss + time(random.below(6_000))
+        // The location's failures begin before the recovery, or during it.
+        cluster.faultDuration = request + time(3_000)
+        var plan = withArchive(cluster, &random)
+        let event: QuorumEvent = random.pick([.kill, .cut, .cut])
+        plan.schedule.add(Fault(at: loss, .quorum(event, random.below(1_000_000))))
+        plan.schedule.add(Fault(at: request, .quorum(.ask, random.below(1_000_000))))
+        // Both sides inherit a running backup.
+        if random.chance(400) {
+            let backup = Fault.Action.archive(.backup, random.below(1_000))
+            plan.schedule.add(Fault(at: loss - time(random.below(100)), backup))
+        }
+        return plan
+    }
+
     /// Whether a fault destroys a whole shard.
     var losesShard: Bool {
         schedule.faults.contains { if case .loseShard = $0.action { true } else { false } }

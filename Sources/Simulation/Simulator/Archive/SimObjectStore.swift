@@ -1,3 +1,4 @@
+import ClusterEngine
 import EmberCluster
 import KeyArchive
 
@@ -25,9 +26,13 @@ struct SimObjectStore: ObjectStore, @unchecked Sendable {
     }
 
     func create(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError) {
+        let timeline = process.flatMap { world.process($0) }?.summary.timeline
         try await request(refusedBy: .full) { () throws(ArchiveError) in
             guard bucket.objects[name] == nil else { throw .exists(name) }
             put(bytes, as: name)
+            guard let node = process?.node, let timeline else { return }
+            world.checker(ArchiveTakeoverChecker.self)?.created(
+                name, by: node, on: timeline, in: world)
         }
     }
 

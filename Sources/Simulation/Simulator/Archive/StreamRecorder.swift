@@ -161,10 +161,15 @@ final class StreamRecorder {
     }
 
     /// The path to the end of the shard's latest stream. Failovers have lost everything else.
-    func survivingPath(of shard: ShardID) -> [HistoryPosition] {
-        let latest = streams.filter { $0.history.shard == shard }
-            .max { $0.history.since < $1.history.since }
-        return latest.map { path(to: HistoryPosition(history: $0.history, offset: .max)) } ?? []
+    ///
+    /// - Parameter foreign: Streams that have begun at these revisions do not count.
+    func survivingPath(
+        of shard: ShardID, ignoring foreign: Range<Revision> = 0..<0
+    ) -> [HistoryPosition] {
+        let latest = streams.map(\.history)
+            .filter { $0.shard == shard && !foreign.contains($0.since) }
+            .max { $0.since < $1.since }
+        return latest.map { path(to: HistoryPosition(history: $0, offset: .max)) } ?? []
     }
 
     /// The keys of a watched slot at a position; nil if they are not known.

@@ -183,6 +183,7 @@ extension World {
         guard let checker = checker(ArchiveChecker.self), violation == nil else { return }
         checker.audit(count: 9, in: self)
         checker.auditRestorable(in: self)
+        if !recovery.forces.isEmpty { checker.auditLatest(in: self) }
         executor.drain()
 
         let former = archive.bucket.objects.names

@@ -261,6 +261,18 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
     }
 
+    /// Restores `latest` after the survivors of a lost quorum have taken the archive over.
+    func auditLatest(in world: World) {
+        inspect(in: world) { [self] catalog, location throws(ArchiveError) in
+            guard let state = log.state, let end = catalog.window.last?.end,
+                let reading = try await location.reading(at: end, in: catalog)
+            else { return world.fail(.archiveNotTakenOver, "the archive has no latest time") }
+            world.checker(ArchiveTakeoverChecker.self)?.check(latest: reading, in: state, world)
+            var random = SplitMix64(seed: drawSeed(in: world))
+            try await makeAudit(of: catalog, at: location, in: world)?.check(at: end, &random)
+        }
+    }
+
     private func makeAudit(
         of catalog: Catalog, at location: ArchiveLocation, in world: World
     ) -> ArchiveAudit? {

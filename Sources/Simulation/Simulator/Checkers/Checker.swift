@@ -135,7 +135,7 @@ package func standardCheckers() -> [any Checker] {
         KeyJobChecker(), MessageChecker(), ScanChecker(), AccessChecker(), FeedChecker(),
         SurveyChecker(), PlannerChecker(), MaintenanceChecker(), ArchiveChecker(),
         WindowChecker(), RestoreChecker(), ClosureChecker(), DamageChecker(), LastingFaultChecker(),
-        StallChecker(), LockoutChecker(), RecoveryChecker(),
+        StallChecker(), LockoutChecker(), RecoveryChecker(), ArchiveTakeoverChecker(),
     ]
 }
 

@@ -108,6 +108,8 @@ final class RestoreChecker: Checker {
                 if let name = error.damagedObject, world.storage.archive?.hasDamaged(name) == true {
                     continue
                 }
+                // The manual, about a takeover: "Backups that were running fail".
+                if former.request.backup != nil, entry.before.archive.awaitsTakeover { continue }
                 world.fail(.archiveJobFails, "job \(former.id) has failed: \(error)")
             default: continue
             }

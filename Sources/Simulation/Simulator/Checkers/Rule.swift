@@ -421,6 +421,12 @@ package enum Rule: String, Sendable {
     case lostNodeNotRejoined
     /// A node that returns takes away a write that a survivor has acknowledged.
     case returnLosesWrite
+    /// The survivors do not write a manifest, or do not extend the window, in time.
+    case archiveNotTakenOver
+    /// After the takeover, the abandoned side writes a manifest, or does not report the divergence.
+    case abandonedSideArchives
+    /// After the survivors' backup, the latest time of the archive is not one of their streams.
+    case abandonedWritesRestored
 }
 
 extension Rule: CustomStringConvertible {

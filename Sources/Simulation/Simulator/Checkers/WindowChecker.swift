@@ -85,6 +85,9 @@ final class WindowChecker: Checker, @unchecked Sendable {
     private func check(_ next: Catalog, in world: World) {
         let last = lastManifest ?? Catalog(of: next.cluster)
         guard next.number > last.number else { return }
+        if next.number == world.checker(ArchiveTakeoverChecker.self)?.firstManifest {
+            causes.noteTakeover(by: next, at: world.time)
+        }
         let dropped = last.backups.filter { next.backup($0.id) == nil }
         for backup in dropped { check(dropped: backup, by: next, in: world) }
         if next.epoch != last.epoch { checkStreamGap(from: last, to: next, in: world) }

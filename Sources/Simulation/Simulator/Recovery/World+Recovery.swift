@@ -48,7 +48,7 @@ extension World {
     }
 
     /// A leader whose voters are lost does not count, although it has not stepped down yet.
-    private var survivingLeader: SimProcess? {
+    var survivingLeader: SimProcess? {
         let group = survivors.filter { !recovery.isLeftBehind($0) }
         return group.compactMap(\.process).filter {
             $0.summary.isLeader
@@ -270,6 +270,7 @@ extension World {
         guard isDone, let timeline = survivingLeader?.summary.timeline else {
             return fail(.recoveryIncomplete, "no recovery within 40 s: \(differences)")
         }
+        finishTakeover()
         // With a spec, the autopilot removes them.
         if plan.autopilot == nil, faultRandom.chance(400) { removeLostNodes() }
         for number in recovery.losses.keys.sorted() {

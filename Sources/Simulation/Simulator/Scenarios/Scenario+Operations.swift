@@ -75,5 +75,8 @@ extension Scenario {
         Scenario("lost-shards", "a shard is lost for good, often while the bucket is away") {
             .losingShard(&$0)
         },
+        Scenario("archive-takeover", "the survivors of a lost quorum take the archive over") {
+            .takingArchiveOver(&$0)
+        },
     ]
 }

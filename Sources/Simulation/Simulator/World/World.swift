@@ -34,6 +34,10 @@ package struct RunCounters: Hashable, Sendable {
     package var lostShards = 0
     /// Logs that survivors of a lost quorum have begun.
     package var recoveries = 0
+    /// Recoveries after which the survivors have written to the archive.
+    package var takeovers = 0
+    /// Manifests that lost nodes have written before the takeover.
+    package var abandonedManifests = 0
     /// Objects of the archive that were removed or changed.
     package var damagedObjects = 0
     /// Copies whose waiting effects were offered to the disk.

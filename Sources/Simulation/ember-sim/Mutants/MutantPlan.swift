@@ -80,6 +80,7 @@ enum MutantPlan {
         case .olderSurvivorChosen: ["stranded-leader", "lost-quorum"]
         case .livingQuorumOverruled, .silentSurvivorIgnored, .returnedNodeServesOn:
             ["lost-quorum"]
+        case .takeoverSkipsNumber: ["archive-takeover"]
         case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
         case .stuckThreadKeepsLease: ["stuck-threads"]
         case .leaseEndsLate: ["meetings", "joining", "raft-3"]
