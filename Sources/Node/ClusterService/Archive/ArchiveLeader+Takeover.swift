@@ -54,8 +54,14 @@ extension ClusterState {
     ///
     /// A recovery continues the log beyond all lost entries. So a manifest whose index has reached
     /// that of the recovery is one of the survivors, or of a later recovery, and is never taken.
+    ///
+    /// The log's own last manifest is taken over too, so that its streams are closed. The other
+    /// side may have begun a run of segments without listing it. That run is garbage only once the
+    /// shard has a later one.
     func mayTakeOver(_ catalog: Catalog) -> Bool {
-        guard archive.awaitsTakeover, catalog.number > archive.summary.manifest else {
+        let known = archive.summary
+        let isRecorded = catalog.number == known.manifest && catalog.writer == known.writer
+        guard archive.awaitsTakeover, isRecorded || catalog.number > known.manifest else {
             return false
         }
         return archive.pending.contains { pending in
