@@ -191,6 +191,13 @@ extension Plan {
         // The location's failures begin before the recovery, or during it.
         cluster.faultDuration = request + time(3_000)
         var plan = withArchive(cluster, &random)
+        // While the location fails, retention deletes by entries of the log, which a recovery can
+        // lose; see "Limits" of the takeover in KeyArchive/DESIGN.md. So nothing expires then.
+        if plan.schedule.faults.contains(where: {
+            if case .bucket = $0.action { true } else { false }
+        }) {
+            plan.archive?.window = .seconds(3_600)
+        }
         let event: QuorumEvent = random.pick([.kill, .cut, .cut])
         plan.schedule.add(Fault(at: loss, .quorum(event, random.below(1_000_000))))
         plan.schedule.add(Fault(at: request, .quorum(.ask, random.below(1_000_000))))
