@@ -130,6 +130,8 @@ def import_while_writing(servers, feed, keyspace="slots", login=LOGIN, tolerance
                 first = cluster.post(f"/v1/operations/{job['id']}/cutover?wait=60s",
                                      {"writers_stopped": True})
                 assert first["import"]["comparison"]["differences"] > 0, first
+                # Only the comparison finds changes, and it lets expiry times differ by 2 s.
+                tolerance_ms = 2_000
             cut_over(cluster, job, feed, writers_stopped=stops)
         new = Side(cluster.nodes)
         expect_equal(old, new, tolerance_ms)
