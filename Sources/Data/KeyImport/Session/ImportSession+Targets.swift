@@ -70,8 +70,14 @@ extension ImportSession {
     /// The bytes of keys that are read but not taken. One value of a server that is being written
     /// in pieces does not count, or no other change would be read until it has arrived.
     private var queuedByteCount: Int {
-        let all = targets.reduce(writes.returnedByteCount) { $0 + $1.writer.pendingByteCount }
-        return isOfFiles ? all : all - targets.reduce(0) { max($0, $1.writer.stagedByteCount) }
+        var all = writes.returnedByteCount
+        var staged = 0
+        // This runs for each key of a snapshot, and a loop over the elements would copy each one.
+        for number in targets.indices {
+            all += targets[number].writer.pendingByteCount
+            staged = max(staged, targets[number].writer.stagedByteCount)
+        }
+        return isOfFiles ? all : all - staged
     }
 
     func openTargetLinks() {
