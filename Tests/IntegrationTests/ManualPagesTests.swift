@@ -72,8 +72,9 @@ private func expectRunHolds(_ page: ManualPage, name: String) async throws {
         let arguments = try [
             script, name, Repository.root, Environment.node, Environment.python, "\(cluster.base)",
         ]
-        let output = try await run(
-            bash + arguments, in: cluster.state, environment: ["XDG_STATE_HOME": cluster.state])
+        // No command of a page may ask the machine's metadata service for credentials.
+        let environment = ["XDG_STATE_HOME": cluster.state, "AWS_EC2_METADATA_DISABLED": "true"]
+        let output = try await run(bash + arguments, in: cluster.state, environment: environment)
         for difference in page.differences(from: output.text, base: cluster.base) {
             Issue.record("\(name), with port \(cluster.base) for 7001: \(difference)")
         }
