@@ -116,6 +116,15 @@ import Testing
         #expect(found.contains(.leftOut(LeftOut(.searchIndexes))) == reply.contains("1"))
     }
 
+    @Test(arguments: ["expiremember", "expirememberat", "pexpirememberat", "expire"])
+    func `the expiry times of members are left out`(command: String) throws {
+        let feed = try tracking()
+        _ = feed.drain(to: nil, at: .zero)
+        let info = Self.info("cmdstat_\(command):calls=1")
+        let found = try events(feed, info + Self.noFunctions + "+PONG|+PONG|")
+        #expect(found.contains(.leftOut(LeftOut(.memberExpiry))) == (command != "expire"))
+    }
+
     @Test func `a key is named in every database that has had keys`() throws {
         let feed = try tracking(databaseCount: 3, "db0:keys=1")
         _ = feed.drain(to: nil, at: .zero)

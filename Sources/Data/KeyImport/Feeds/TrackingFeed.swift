@@ -7,6 +7,7 @@
 //     function libraries         they are read on each connection, and for each drain
 //     consumer groups            a drain reads all streams again if `INFO` counts new calls
 //     search indexes             they cannot be copied, so `FT._LIST` must be empty
+//     expiry times of members    they cannot be copied, so `INFO` must count no `EXPIREMEMBER`
 
 import DequeModule
 import EmberCluster
@@ -171,6 +172,9 @@ final class TrackingFeed: ChangeFeed {
             let isFirst = !isLive
             try take(report)
             watchStreams(report, isFirst: isFirst, isOfDrain: isOfDrain)
+            if report.hasExpiringMembers, isFirst || isOfDrain {
+                events.append(.leftOut(LeftOut(.memberExpiry)))
+            }
             if report.hasSearch, isFirst || isOfDrain {
                 asked.append(.indexes)
                 events.append(.ask(LeftOut.searchIndexRequest))

@@ -52,6 +52,9 @@ package struct SourceReport: Sendable {
     let callCount: Int
     /// Whether the module that keeps search indexes is loaded.
     let hasSearch: Bool
+    /// Whether the statistics count a call of KeyDB's commands that let members expire. `DUMP`
+    /// does not have those times.
+    let hasExpiringMembers: Bool
     /// In seconds.
     let uptime: Int64
     /// The replication ID, and the one before the last promotion.
@@ -117,6 +120,9 @@ package struct SourceReport: Sendable {
         untrackedCallCount = Self.untrackedCallCount(in: fields)
         callCount = fields["total_commands_processed"].flatMap { Int($0) } ?? 0
         hasSearch = info.contains("module:name=search")
+        hasExpiringMembers = fields.keys.contains {
+            $0.hasPrefix("cmdstat_expiremember") || $0 == "cmdstat_pexpirememberat"
+        }
         history = String(fields["master_replid"]?.prefix(64) ?? "")
         formerHistory = String(fields["master_replid2"] ?? "")
         offset = fields["master_repl_offset"].flatMap { Int64($0) } ?? .max
