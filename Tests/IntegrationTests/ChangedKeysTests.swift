@@ -85,9 +85,18 @@ extension RealProcesses {
                 #expect(try await client.send("POST", "/v1/operations/\(id)/cancel").status < 300)
                 try await eventually("it keeps none") { try await !answers() }
 
+                try await eventually("the cluster knows that the shard has keys") {
+                    nodes[0].logText.contains("report_keys")
+                }
                 try await nodes[0].kill()
                 try await nodes[0].start()
                 try await Cluster.wait([client])
+                // A loss of keys blocks exports until an admin accepts it.
+                let loss = try await eventually("the node shows the loss") {
+                    try await finding("shard_restarted_empty", at: client)?["id"].string
+                }
+                let dismissal = try await client.send("DELETE", "/v1/cluster/findings/\(loss)")
+                #expect(dismissal.status == 200, "\(dismissal.text)")
                 _ = try await beginExport()
                 #expect(try await feed.drain(client) == nil)
                 #expect(feed.origin != origin)
