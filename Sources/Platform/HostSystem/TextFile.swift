@@ -12,10 +12,17 @@ package enum TextFile {
     package static func read(
         _ path: String, byteLimit: Int = defaultByteLimit
     ) throws(TextFileError) -> String {
+        try decode(bytes(at: path, byteLimit: byteLimit), name: path)
+    }
+
+    /// The bytes at `path`, for a file of the kernel that is not text.
+    package static func bytes(
+        at path: String, byteLimit: Int = defaultByteLimit
+    ) throws(TextFileError) -> [UInt8] {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw TextFileError(.system(errno), in: path) }
         defer { close(descriptor) }
-        return try read(descriptor: descriptor, name: path, byteLimit: byteLimit)
+        return try bytes(descriptor: descriptor, name: path, byteLimit: byteLimit)
     }
 
     /// Like ``read(_:byteLimit:)``, but the path `-` is standard input.
@@ -32,13 +39,19 @@ package enum TextFile {
     package static func read(
         descriptor: Int32, name: String, byteLimit: Int = defaultByteLimit
     ) throws(TextFileError) -> String {
+        try decode(bytes(descriptor: descriptor, name: name, byteLimit: byteLimit), name: name)
+    }
+
+    private static func bytes(
+        descriptor: Int32, name: String, byteLimit: Int
+    ) throws(TextFileError) -> [UInt8] {
         var bytes: [UInt8] = []
         var block = [UInt8](repeating: 0, count: 16 << 10)
         while bytes.count <= byteLimit {
             let count = block.withUnsafeMutableBytes {
                 Glibc.read(descriptor, $0.baseAddress, $0.count)
             }
-            if count == 0 { return try decode(bytes, name: name) }
+            if count == 0 { return bytes }
             guard count > 0 || errno == EINTR else { throw TextFileError(.system(errno), in: name) }
             bytes += block[..<max(count, 0)]
         }

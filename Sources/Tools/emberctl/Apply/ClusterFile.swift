@@ -4,7 +4,7 @@ import EmberCluster
 /// The file of `apply` and `diff`, with the secrets and the code that it names.
 struct ClusterFile {
     /// An export has the code of all libraries.
-    private static let mebibyteLimit = 16
+    private static let byteLimit = 16 << 20
 
     /// Each resource in it is a body for the API: it has passwords and code, not their sources.
     private(set) var root = FileValue.null
@@ -16,7 +16,7 @@ struct ClusterFile {
 
     /// The path `-` is standard input.
     init(reading path: String) throws {
-        try self.init(try TextFile.read(path, mebibyteLimit: Self.mebibyteLimit), at: path)
+        try self.init(try LocalFile.read(path, byteLimit: Self.byteLimit), at: path)
     }
 
     /// - Parameter path: Other files are found from its directory.
@@ -81,7 +81,7 @@ struct ClusterFile {
         let passwords = try sources.enumerated().map { index, source -> FileValue in
             let path = user + ["passwords", "\(index)"]
             guard let name = source[["env"]]?.text else {
-                return .text(try content(of: source, at: path, TextFile.secret))
+                return .text(try content(of: source, at: path, LocalFile.secret))
             }
             guard let password = variables(name) else {
                 throw error(
@@ -105,7 +105,7 @@ struct ClusterFile {
             )
         }
         guard library[["code"]] == nil else { return }
-        let code = try content(of: library, at: path + ["file"]) { try TextFile.read($0) }
+        let code = try content(of: library, at: path + ["file"]) { try LocalFile.read($0) }
         // Even a dry run would send the content to a node.
         guard code.prefix(5).lowercased() == "#!lua" else {
             throw error(

@@ -59,14 +59,14 @@ struct ContextCommand: ParsableCommand {
         func run() throws {
             var given = options.given
             if given.token_file == "-" {
-                given.token = try TextFile.secret("-")
+                given.token = try LocalFile.secret("-")
                 given.token_file = nil
             }
             try ContextFile.update { file in
                 var context = given.completed(by: file.contexts[name] ?? Context())
                 for path in [\Context.token_file, \.ca_file, \.cert_file, \.key_file] {
                     let value = context[keyPath: path] ?? ""
-                    context[keyPath: path] = value.isEmpty ? nil : TextFile.absolute(value)
+                    context[keyPath: path] = value.isEmpty ? nil : LocalFile.absolute(value)
                 }
                 guard context.endpoints?.isEmpty == false else {
                     throw CommandError("a context needs --endpoints", status: .usage)

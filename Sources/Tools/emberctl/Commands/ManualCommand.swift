@@ -54,7 +54,7 @@ struct ManualCommand: ParsableCommand {
         let pages = ManualPage.pages(of: tool.command)
         for page in pages {
             let path = "\(directory)/\(page.name).1"
-            try TextFile.replace(path, with: page.text)
+            try LocalFile.replace(path, with: page.text)
             chmod(path, 0o644)
         }
         Terminal.print("Wrote \(Format.count(pages.count, "page")) to \(directory).")

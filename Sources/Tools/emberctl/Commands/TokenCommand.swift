@@ -66,7 +66,7 @@ struct TokenCommand: ParsableCommand {
             let limit = role.map { ", with the role \($0)" } ?? ""
             let expiry = expiresIn.map { ", valid for \(Format.duration($0.duration))" } ?? ""
             var lines: [StyledText] = ["create the token \(name) for \(user)\(limit)\(expiry)"]
-            if let secretFile, try TextFile.checkReplaceable(secretFile) {
+            if let secretFile, try LocalFile.checkReplaceable(secretFile) {
                 lines.append("replace the file \(secretFile)")
             }
             creation.describe = { [lines] _, _ in lines }
@@ -89,7 +89,7 @@ struct TokenCommand: ParsableCommand {
             }
             guard let secretFile else { return try show() }
             do {
-                try TextFile.replace(secretFile, with: secret + "\n")
+                try LocalFile.replace(secretFile, with: secret + "\n")
             } catch {
                 // This is the only copy of the secret.
                 try show()

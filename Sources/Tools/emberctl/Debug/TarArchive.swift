@@ -23,7 +23,7 @@ final class TarArchive: Sendable {
         }
         let partialPath = "\(path).\(getpid()).partial"
         let descriptor = open(partialPath, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw TextFile.error("write", path) }
+        guard descriptor >= 0 else { throw LocalFile.error("write", path) }
         self.path = path
         self.partialPath = partialPath
         self.descriptor = descriptor
@@ -47,11 +47,11 @@ final class TarArchive: Sendable {
     }
 
     private func write(_ text: String) throws {
-        guard TextFile.write(text, to: descriptor) else { throw failure }
+        guard LocalFile.write(text, to: descriptor) else { throw failure }
     }
 
     private var failure: CommandError {
-        var error = TextFile.error("write", path)
+        var error = LocalFile.error("write", path)
         error.status = .failure
         return error
     }

@@ -75,7 +75,7 @@ struct DevCluster {
     static func open(_ path: String) throws -> DevCluster? {
         guard let directory = Directory.resolved(path), exists(in: directory) else { return nil }
         let marker = "\(directory)/\(markerName)"
-        guard let shape = DevShape(marker: try TextFile.read(marker)) else {
+        guard let shape = DevShape(marker: try LocalFile.read(marker)) else {
             throw CommandError("\(marker) is damaged", hint: "remove \(directory) by hand")
         }
         return DevCluster(directory: directory, shape: shape)
@@ -98,12 +98,12 @@ struct DevCluster {
         return cluster
     }
 
-    func save() throws { try TextFile.replace(file(Self.markerName), with: shape.marker) }
+    func save() throws { try LocalFile.replace(file(Self.markerName), with: shape.marker) }
 
     /// Keeps other commands away until this process ends.
     func lock() throws {
         let descriptor = Glibc.open(file(".lock"), O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw TextFile.error("write", file(".lock")) }
+        guard descriptor >= 0 else { throw LocalFile.error("write", file(".lock")) }
         guard lockf(descriptor, F_TLOCK, 0) == 0 else {
             throw CommandError(
                 "another 'emberctl dev' is running in \(directory)",
@@ -177,12 +177,12 @@ struct DevCluster {
         for name in ["secret", "token"] where access(file(name), F_OK) != 0 {
             let parts = (0..<4).map { _ in String(UInt64.random(in: 0 ... .max), radix: 16) }
             let digits = parts.map { Format.padded($0, to: 16, with: "0") }.joined()
-            try TextFile.replace(file(name), with: digits + "\n")
+            try LocalFile.replace(file(name), with: digits + "\n")
         }
         guard access(file("node.crt"), F_OK) != 0 else { return }
         let pair = try LoopbackCertificate()
-        try TextFile.replace(file("node.key"), with: pair.key)
-        try TextFile.replace(file("node.crt"), with: pair.certificate)
+        try LocalFile.replace(file("node.key"), with: pair.key)
+        try LocalFile.replace(file("node.crt"), with: pair.certificate)
     }
 
     // MARK: Clients

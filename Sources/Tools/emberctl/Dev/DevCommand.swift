@@ -287,7 +287,7 @@ struct DevCommand: ParsableCommand {
         }
         let pids = running()
         for pid in pids where kill(pid, signal) != 0 && errno != ESRCH {
-            throw TextFile.error("stop", "the process \(pid)")
+            throw LocalFile.error("stop", "the process \(pid)")
         }
         let deadline = ContinuousClock.now + stopTimeout
         while let pid = running().first {

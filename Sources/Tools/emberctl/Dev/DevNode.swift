@@ -1,4 +1,5 @@
 import Glibc
+import HostSystem
 
 /// One node of a local cluster: an ordinary `ember-node` process.
 struct DevNode: Hashable {
@@ -26,10 +27,11 @@ struct DevNode: Hashable {
     static func processes() -> [String: pid_t] {
         var found: [String: pid_t] = [:]
         for pid in Directory.names(in: "/proc").compactMap({ pid_t($0) }).sorted(by: >) {
-            let words = ((try? TextFile.read("/proc/\(pid)/cmdline")) ?? "").split(separator: "\0")
+            let commandLine = (try? TextFile.bytes(at: "/proc/\(pid)/cmdline")) ?? []
+            let words = commandLine.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
             guard words.count > 2, words[1] == "--data-dir" else { continue }
             // A node in a container can have the same path for another directory.
-            let directory = String(words[2])
+            let directory = words[2]
             let theirs = identity(of: "/proc/\(pid)/root" + directory)
             if theirs == nil || theirs == identity(of: directory) { found[directory] = pid }
         }
@@ -112,8 +114,8 @@ struct DevNode: Hashable {
         unsetenv("EMBER_NODE")
         var pid: pid_t = 0
         errno = posix_spawn(&pid, program, &actions, &attributes, arguments, environ)
-        guard errno == 0 else { throw TextFile.error("start", program) }
-        try TextFile.replace(pidFile, with: "\(pid)\n")
+        guard errno == 0 else { throw LocalFile.error("start", program) }
+        try LocalFile.replace(pidFile, with: "\(pid)\n")
         return pid
     }
 

@@ -24,7 +24,7 @@ struct ChildProcess {
         Terminal.clearTransientLine()
         var pid: pid_t = 0
         errno = posix_spawnp(&pid, words[0], &actions, nil, arguments, environ)
-        guard errno == 0 else { throw TextFile.error("start", words[0]) }
+        guard errno == 0 else { throw LocalFile.error("start", words[0]) }
         self.pid = pid
     }
 

@@ -61,10 +61,10 @@ struct Context: Codable, Hashable, Sendable {
     func client(retryTimeout: Duration, isInsecure: Bool = false) throws -> APIClient {
         for path in [ca_file, cert_file, key_file].compactMap({ $0 }) where access(path, R_OK) != 0
         {
-            throw TextFile.error("read", path)
+            throw LocalFile.error("read", path)
         }
         let credentials = Credentials(
-            token: try token ?? token_file.map(TextFile.secret), caFile: ca_file,
+            token: try token ?? token_file.map(LocalFile.secret), caFile: ca_file,
             certFile: cert_file, keyFile: key_file, verifiesNodes: !isInsecure)
         return APIClient(
             endpoints: try parsedEndpoints(prefersTLS: isInsecure), credentials: credentials,

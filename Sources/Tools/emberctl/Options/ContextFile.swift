@@ -20,7 +20,7 @@ struct ContextFile: Codable, Hashable, Sendable {
     /// It is empty if there is no file.
     static func load() throws -> ContextFile {
         guard let path, access(path, F_OK) == 0 else { return ContextFile() }
-        let text = try TextFile.read(path)
+        let text = try LocalFile.read(path)
         do {
             return try JSONReader.read(Self.self, from: Array(text.utf8), unknownFields: .ignored)
         } catch {
@@ -40,12 +40,12 @@ struct ContextFile: Codable, Hashable, Sendable {
         }
         Directory.makeParents(of: path, mode: 0o700)
         let lock = open(path + ".lock", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-        guard lock >= 0 else { throw TextFile.error("write", path) }
+        guard lock >= 0 else { throw LocalFile.error("write", path) }
         defer { close(lock) }
-        guard lockf(lock, F_LOCK, 0) == 0 else { throw TextFile.error("lock", path) }
+        guard lockf(lock, F_LOCK, 0) == 0 else { throw LocalFile.error("lock", path) }
         var file = try load()
         try change(&file)
-        try TextFile.replace(path, with: JSONText.indented(JSONWriter.write(file).array) + "\n")
+        try LocalFile.replace(path, with: JSONText.indented(JSONWriter.write(file).array) + "\n")
     }
 
     /// Saves the cluster's id in the contexts that are equal to this one.

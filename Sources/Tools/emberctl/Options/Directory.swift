@@ -17,7 +17,7 @@ enum Directory {
     /// Makes it with its parents. It is no error if it is there.
     static func make(_ path: String, mode: mode_t) throws {
         makeParents(of: path, mode: mode)
-        guard mkdir(path, mode) == 0 || errno == EEXIST else { throw TextFile.error("make", path) }
+        guard mkdir(path, mode) == 0 || errno == EEXIST else { throw LocalFile.error("make", path) }
     }
 
     /// A failure shows when the path is used.
@@ -46,9 +46,9 @@ enum Directory {
     /// Removes it with all that is in it. It follows no symbolic link.
     static func remove(_ path: String) throws {
         guard unlink(path) != 0, errno != ENOENT else { return }
-        guard errno == EISDIR else { throw TextFile.error("remove", path) }
+        guard errno == EISDIR else { throw LocalFile.error("remove", path) }
         for name in names(in: path) { try remove("\(path)/\(name)") }
-        guard rmdir(path) == 0 else { throw TextFile.error("remove", path) }
+        guard rmdir(path) == 0 else { throw LocalFile.error("remove", path) }
     }
 
     /// The path from the root, without symbolic links. Nil if nothing is there.

@@ -40,10 +40,10 @@ enum Terminal {
     /// Writes the text as it is. A result that cannot be written ends the program.
     static func write(_ text: String, to descriptor: Int32 = STDOUT_FILENO) {
         let failure: CommandError? = hasTransientLine.withLock { hasLine in
-            if hasLine { _ = TextFile.write("\r\u{1B}[K", to: STDERR_FILENO) }
+            if hasLine { _ = LocalFile.write("\r\u{1B}[K", to: STDERR_FILENO) }
             hasLine = false
-            return TextFile.write(text, to: descriptor)
-                ? nil : TextFile.error("write", "the output")
+            return LocalFile.write(text, to: descriptor)
+                ? nil : LocalFile.error("write", "the output")
         }
         guard let failure, descriptor == STDOUT_FILENO else { return }
         failure.report()
@@ -56,7 +56,7 @@ enum Terminal {
         let text = line.prefix(width: size(of: STDERR_FILENO).columns - 1)
             .rendered(inColor: hasColor(STDERR_FILENO))
         hasTransientLine.withLock { hasLine in
-            _ = TextFile.write("\r\(text)\u{1B}[K", to: STDERR_FILENO)
+            _ = LocalFile.write("\r\(text)\u{1B}[K", to: STDERR_FILENO)
             hasLine = true
         }
     }

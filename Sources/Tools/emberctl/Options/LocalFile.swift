@@ -1,31 +1,18 @@
 import Glibc
+import HostSystem
 
 /// Small files, such as tokens and contexts.
-enum TextFile {
+enum LocalFile {
     /// The error of the system call that has just failed.
     static func error(_ verb: String, _ path: String) -> CommandError {
         CommandError("cannot \(verb) \(path): \(String(cString: strerror(errno)))", status: .usage)
     }
 
-    /// The path `-` is standard input.
-    ///
-    /// - Parameter mebibyteLimit: More than this is not the file that was meant.
-    static func read(_ path: String, mebibyteLimit: Int = 1) throws -> String {
-        let descriptor = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw error("read", path) }
-        defer { close(descriptor) }
-        var bytes: [UInt8] = []
-        var buffer = [UInt8](repeating: 0, count: 4_096)
-        while bytes.count <= mebibyteLimit << 20 {
-            let count = Glibc.read(descriptor, &buffer, 4_096)
-            guard count >= 0 else { throw error("read", path) }
-            guard count > 0 else {
-                if let text = String(validating: bytes, as: UTF8.self) { return text }
-                throw CommandError("\(path) is not UTF-8 text", status: .usage)
-            }
-            bytes += buffer[..<count]
+    /// The text of a file. The path `-` is standard input. A failure is a usage error.
+    static func read(_ path: String, byteLimit: Int = TextFile.defaultByteLimit) throws -> String {
+        do { return try TextFile.read(argument: path, byteLimit: byteLimit) } catch {
+            throw CommandError(error.description, status: .usage)
         }
-        throw CommandError("\(path) is larger than \(mebibyteLimit) MiB", status: .usage)
     }
 
     /// The first line of a file that holds a token or a password. A node's bootstrap token file has
