@@ -118,7 +118,7 @@ let platform: [Target] = [
     // The sandbox around Debian's Lua 5.1 (liblua5.1-0-dev), whose errors Swift must never see.
     Layer.platform.cTarget("CLua"),
     Layer.platform.target("HostSystem", ["EmberCluster", "CWitness", nioCore]),
-    Layer.platform.target("BusSecurity", ["EmberCluster", "CSodium"]),
+    Layer.platform.target("BusSecurity", ["EmberCluster", "HostSystem", "CSodium"]),
     Layer.platform.target("SecretHashing", ["EmberCluster", "CSodium"]),
     Layer.platform.target("TransportSecurity", ["EmberCluster", "HostSystem", "CGnuTLS", nioCore]),
     Layer.platform.target(
@@ -311,7 +311,7 @@ let server: [Target] = [
         "ObjectStorage",
         [
             "EmberCluster", "KeyArchive", "HostSystem", "BusSecurity", "JSONCoding", "CurlClient",
-            "CGnuTLS", "CZstd",
+            "TransportSecurity", "CGnuTLS", "CZstd",
         ]),
     Layer.server.executable(
         "ember-node",

@@ -104,9 +104,10 @@ enum ImportRules {
         ],
         "ObjectStorage": [
             "EmberCluster", "KeyArchive", "HostSystem", "BusSecurity", "JSONCoding", "CurlClient",
+            "TransportSecurity",
             "CGnuTLS", "CZstd", "Dispatch", "Glibc", "Synchronization",
         ],
-        "BusSecurity": ["EmberCluster", "CSodium"],
+        "BusSecurity": ["EmberCluster", "HostSystem", "CSodium"],
         "SecretHashing": ["EmberCluster", "CSodium"],
         "ember-node": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",

@@ -26,7 +26,10 @@ public enum ReachFailure: UInt8, Error, Hashable, Sendable, CaseIterable {
         case .timedOut: "connection to \(bus) (cluster bus) timed out"
         case .noRoute: "no route to \(bus) (cluster bus)"
         case .closed:
-            "\(bus) closed the connection; check that this is the cluster bus port of a node"
+            """
+            \(bus) (cluster bus) closed the connection; check that it uses the same cluster \
+            secret, and that this is the cluster bus port of a node
+            """
         case .unanswered:
             """
             \(bus) (cluster bus) accepts connections but does not respond; check that it is an \

@@ -1,6 +1,7 @@
 // The secrets that the nodes of a cluster share, and the keys that are derived from them.
 
 import EmberCluster
+import HostSystem
 
 /// The keys of one cluster: the first seals, every one of them opens.
 ///
@@ -24,21 +25,20 @@ package struct KeyRing: Equatable, Sendable {
 
     func key(_ id: UInt32) -> BusKey? { keys.first { $0.id == id } }
 
-    /// Reads a secret file: one secret a line, the one that seals first; empty lines and lines that
-    /// begin with `#` are passed over.
+    /// Reads a secret file by the rule of `SecretText`. The secret that seals comes first.
     ///
     /// - Throws: ``SecretFileError`` with the line and what to do. It never repeats a secret.
     package init(secretFile text: String) throws(SecretFileError) {
         var keys: [BusKey] = []
-        let lines = Array(text.utf8).split(
-            separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-        for (number, line) in lines.enumerated() {
-            let isSpace = { (byte: UInt8) in [0x20, 0x09, 0x0D].contains(byte) }
-            let secret = line.drop(while: isSpace).reversed().drop(while: isSpace).reversed()
-            guard let first = secret.first, first != UInt8(ascii: "#") else { continue }
+        let entries: [SecretText.Entry]
+        do { entries = try SecretText.entries(in: text, of: .secret) } catch {
+            throw SecretFileError(line: nil, reason: error.description)
+        }
+        for entry in entries {
+            let secret = entry.text.utf8
             guard secret.count >= Self.secretByteCountLeast else {
                 throw SecretFileError(
-                    line: number + 1,
+                    line: entry.line,
                     reason: """
                         the secret has \(secret.count) characters but needs at least \
                         \(Self.secretByteCountLeast); generate one with: openssl rand -base64 32
@@ -47,7 +47,7 @@ package struct KeyRing: Equatable, Sendable {
             let key = BusKey(secret: Array(secret))
             guard !keys.contains(where: { $0.id == key.id }) else {
                 throw SecretFileError(
-                    line: number + 1, reason: "duplicate secret; remove this line")
+                    line: entry.line, reason: "duplicate secret; remove this line")
             }
             keys.append(key)
         }

@@ -19,6 +19,30 @@ package enum SecretFile {
     package static func contents(
         of file: String, mustBePrivate: Bool = true
     ) throws(SecretError) -> String {
+        try text(of: bytes(of: file, mustBePrivate: mustBePrivate), in: file)
+    }
+
+    /// Returns the secrets of a private file. There may be none.
+    package static func entries(
+        of file: String, kind: SecretText.Kind
+    ) throws(SecretError) -> [SecretText.Entry] {
+        let text = try contents(of: file)
+        do { return try SecretText.entries(in: text, of: kind) } catch {
+            throw SecretError("\(file): \(error)")
+        }
+    }
+
+    /// Decodes what ``bytes(of:mustBePrivate:)`` has returned.
+    package static func text(of bytes: [UInt8], in file: String) throws(SecretError) -> String {
+        do { return try TextFile.decode(bytes, name: file) } catch {
+            throw SecretError(error.description)
+        }
+    }
+
+    /// Checks the type and the mode of the file, and reads it.
+    package static func bytes(
+        of file: String, mustBePrivate: Bool = true
+    ) throws(SecretError) -> [UInt8] {
         let descriptor = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
             throw SecretError("\(file): \(String(cString: strerror(errno)))")
@@ -31,22 +55,11 @@ package enum SecretFile {
         guard !mustBePrivate || isPrivate(mode: status.st_mode, owner: status.st_uid) else {
             throw SecretError("\(file) can be read by others; run: chmod 600 \(file)")
         }
-        guard status.st_size <= byteLimit else {
-            throw SecretError("\(file) is too large for a secret file (\(status.st_size) bytes)")
+        do {
+            return try TextFile.bytes(descriptor: descriptor, name: file, byteLimit: byteLimit)
+        } catch {
+            throw SecretError(error.description)
         }
-        var bytes = [UInt8](repeating: 0, count: byteLimit)
-        var count = 0
-        while count < bytes.count {
-            let got = bytes.withUnsafeMutableBytes {
-                Glibc.read(descriptor, $0.baseAddress! + count, $0.count - count)
-            }
-            guard got >= 0 else {
-                throw SecretError("\(file): \(String(cString: strerror(errno)))")
-            }
-            if got == 0 { break }
-            count += got
-        }
-        return String(decoding: bytes[..<count], as: UTF8.self)
     }
 }
 

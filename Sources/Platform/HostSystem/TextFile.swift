@@ -42,7 +42,7 @@ package enum TextFile {
         try decode(bytes(descriptor: descriptor, name: name, byteLimit: byteLimit), name: name)
     }
 
-    private static func bytes(
+    static func bytes(
         descriptor: Int32, name: String, byteLimit: Int
     ) throws(TextFileError) -> [UInt8] {
         var bytes: [UInt8] = []

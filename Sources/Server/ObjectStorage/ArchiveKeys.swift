@@ -11,7 +11,7 @@ package final class ArchiveKeys: Sendable {
         let id: UInt64
         let bytes: [UInt8]
 
-        init?(hexadecimal text: Substring) {
+        init?(hexadecimal text: String) {
             let digits = text.compactMap { $0.isASCII ? $0.hexDigitValue : nil }.map { UInt8($0) }
             guard text.count == 64, digits.count == 64 else { return nil }
             let secret = stride(from: 0, to: 64, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
@@ -51,19 +51,18 @@ package final class ArchiveKeys: Sendable {
 
     private static func read(_ file: String) throws(SecretError) -> Ring {
         let advice = "generate a key with: openssl rand -hex 32"
-        let lines = try SecretFile.contents(of: file)
-            .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         var ring = Ring()
-        for (number, line) in zip(1..., lines) {
-            let words = line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)
-            if words.isEmpty { continue }
-            if words == ["none"] {
+        for entry in try SecretFile.entries(of: file, kind: .key) {
+            if entry.text == "none" {
                 ring.acceptsPlain = true
-            } else if words.count == 1, let key = Key(hexadecimal: words[0]) {
+            } else if let key = Key(hexadecimal: entry.text) {
                 ring.keys.append(key)
             } else {
                 throw SecretError(
-                    "\(file): line \(number) is neither 64 hexadecimal digits nor 'none'; \(advice)"
+                    """
+                    \(file): line \(entry.line) is neither 64 hexadecimal digits nor 'none'; \
+                    \(advice)
+                    """
                 )
             }
         }

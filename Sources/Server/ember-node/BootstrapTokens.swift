@@ -36,9 +36,7 @@ struct BootstrapTokens {
 
     /// The tokens of a file, one a line. It may have none, and comments that begin with `#`.
     static func read(_ file: String) throws(SecretError) -> [SecretHash] {
-        let tokens = try SecretFile.contents(of: file).split(whereSeparator: \.isNewline)
-            .filter { $0.first(where: { !$0.isWhitespace }) != "#" }
-            .flatMap { $0.split(whereSeparator: \.isWhitespace) }
+        let tokens = try SecretFile.entries(of: file, kind: .token).map(\.text)
         guard tokens.allSatisfy({ $0.utf8.count >= lengthMin }) else {
             throw SecretError(
                 """

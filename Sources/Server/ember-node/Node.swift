@@ -240,7 +240,7 @@ struct Node {
                 for await _ in AsyncStream(signals: SIGHUP) {
                     if hasCertificates { certificates.reload(isRequested: true) }
                     archive.reloadKeys(isRequested: true)
-                    if file != nil || !hasOtherFiles { Self.reload(file, of: runtime, log) }
+                    if file != nil || !hasOtherFiles { reloadSecrets(of: runtime) }
                 }
             }
             if service.archive != nil {
@@ -264,13 +264,13 @@ struct Node {
         }
     }
 
-    private static func reload(_ file: String?, of runtime: NodeRuntime, _ log: Logger) {
-        guard let file else {
+    private func reloadSecrets(of runtime: NodeRuntime) {
+        guard let file = settings.secretFile else {
             return log.notice(
                 "SIGHUP: no cluster secrets to reload, because --cluster-secret-file is not set")
         }
         do throws(SecretError) {
-            let ring = try SecretFile.read(file)
+            let ring = try SecretFile.keyRing(in: file, dataDirectory: settings.dataDirectory)
             runtime.replaceRing(ring)
             log.notice(
                 "cluster secrets reloaded",

@@ -132,12 +132,7 @@ struct FoundingRule {
     }
 
     private func silence(at position: Int) -> String {
-        let bus = founders[position].bus
-        let failure = poll.failure(at: position)
-        guard failure == .closed else { return failure.explanation(of: bus) }
-        return """
-            \(bus) (cluster bus) closed the connection; check that it uses the same cluster secret
-            """
+        poll.failure(at: position).explanation(of: founders[position].bus)
     }
 
     private func text(of blockers: [String]) -> String {

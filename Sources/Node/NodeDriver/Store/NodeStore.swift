@@ -75,14 +75,18 @@ package struct NodeStore<Files: NodeFiles> {
     static func storedIdentity(
         on files: Files, knowing highest: FeatureLevel = .highest
     ) throws(LogError) -> StoredIdentity? {
-        let file = AtomicFile("identity", on: files.root, version: 2, oldestVersion: 1)
-        let stored: StoredIdentity? = try file.read()
+        let stored = try identityFile(on: files.root)
         guard let level = stored?.level else { return stored }
         guard level <= highest else { throw .unknownLevel(level) }
         guard level >= .oldest else {
             throw .unknownFormat(file: "identity", why: "feature level \(level.number)")
         }
         return stored
+    }
+
+    /// Reads the identity file of a directory; nil if it has none.
+    package static func identityFile(on root: Files.Storage) throws(LogError) -> StoredIdentity? {
+        try AtomicFile("identity", on: root, version: 2, oldestVersion: 1).read()
     }
 
     /// Writes the identity file. It has format version 2 only if it holds a feature level or a

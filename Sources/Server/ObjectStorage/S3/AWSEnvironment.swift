@@ -35,8 +35,26 @@ struct AWSEnvironment: Sendable {
         return profile ?? AWSProfile()
     }
 
+    /// The key or token in a variable; nil if the variable is not set, or empty.
+    func secret(_ name: String) throws(ArchiveError) -> String? {
+        try Self.secret(self[name], from: name)
+    }
+
+    /// The token in a file.
+    static func token(in file: String) throws(ArchiveError) -> String {
+        try secret(read(file), from: file) ?? ""
+    }
+
+    /// Applies the rule for secrets. Other servers than those of AWS allow keys with spaces.
+    static func secret(_ text: String?, from source: String) throws(ArchiveError) -> String? {
+        guard let text else { return nil }
+        do { return try SecretText.single(in: text, of: .secret) } catch {
+            throw .unavailable("cannot read credentials: \(source): \(error)")
+        }
+    }
+
     /// The text of a file of credentials. Its mode is decided by the platform that writes it.
-    static func read(_ file: String) throws(ArchiveError) -> String {
+    private static func read(_ file: String) throws(ArchiveError) -> String {
         do { return try SecretFile.contents(of: file, mustBePrivate: false) } catch {
             throw .unavailable("cannot read credentials: \(error)")
         }

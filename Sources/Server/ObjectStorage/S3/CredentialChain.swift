@@ -111,9 +111,9 @@ final class CredentialChain: Sendable {
     private func askSources(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys {
         let profile = Result { () throws(ArchiveError) in try environment.profile() }
         try address.confirm(with: profile)
-        if let id = environment["AWS_ACCESS_KEY_ID"] {
-            let secret = environment["AWS_SECRET_ACCESS_KEY"]
-            let token = environment["AWS_SESSION_TOKEN"]
+        if let id = try environment.secret("AWS_ACCESS_KEY_ID") {
+            let secret = try environment.secret("AWS_SECRET_ACCESS_KEY")
+            let token = try environment.secret("AWS_SESSION_TOKEN")
             guard let keys = AccessKeys(id: id, secret: secret, token: token) else {
                 throw .unavailable("AWS_ACCESS_KEY_ID requires AWS_SECRET_ACCESS_KEY")
             }
@@ -144,9 +144,12 @@ final class CredentialChain: Sendable {
                 instead
                 """)
         }
-        return AccessKeys(
-            id: profile["aws_access_key_id"], secret: profile["aws_secret_access_key"],
-            token: profile["aws_session_token"])
+        func secret(_ name: String) throws(ArchiveError) -> String? {
+            try AWSEnvironment.secret(profile[name], from: "\(name) of the AWS profile")
+        }
+        return try AccessKeys(
+            id: secret("aws_access_key_id"), secret: secret("aws_secret_access_key"),
+            token: secret("aws_session_token"))
     }
 
     /// Calls `AssumeRoleWithWebIdentity` of STS, which needs no signature.
@@ -164,7 +167,7 @@ final class CredentialChain: Sendable {
         let form = canonicalQuery([
             "Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleArn": role,
             "RoleSessionName": environment["AWS_ROLE_SESSION_NAME"] ?? "ember-cluster",
-            "WebIdentityToken": try AWSEnvironment.read(file).trimmed,
+            "WebIdentityToken": try AWSEnvironment.token(in: file),
         ])
         let request = HTTPRequest(
             method: "POST", url: "\(tokenService.url)/", body: Array(form.utf8),
@@ -188,9 +191,12 @@ final class CredentialChain: Sendable {
                 "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https or a local address")
         }
         var request = HTTPRequest(url: url, stallTimeout: .seconds(2))
-        request.headers["Authorization"] =
-            try environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"].map(AWSEnvironment.read)?
-            .trimmed ?? environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
+        if let file = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] {
+            request.headers["Authorization"] = try AWSEnvironment.token(in: file)
+        } else {
+            let token = try environment.secret("AWS_CONTAINER_AUTHORIZATION_TOKEN")
+            request.headers["Authorization"] = token
+        }
         return try fetchDocument(request, from: "the container credentials endpoint", for: call)
     }
 

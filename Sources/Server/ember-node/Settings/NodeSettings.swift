@@ -357,7 +357,7 @@ struct SettingsReader {
                 """)
         }
         do throws(SecretError) {
-            let ring = try SecretFile.read(file)
+            let ring = try SecretFile.keyRing(in: file, dataDirectory: settings.dataDirectory)
             settings.protection = BusProtection(ring: ring, phase: settings.secretPhase)
         } catch {
             problems.append("\(origin("cluster-secret-file")): \(error)")

@@ -1,16 +1,21 @@
 import BusSecurity
+import EmberCluster
 import HostSystem
+import NodeRuntime
 
 extension SecretFile {
-    /// Reads the secrets of the bus.
+    /// Reads the secrets of the bus. It changes nothing in the data directory.
     ///
-    /// - Throws: Also when the file is not private; see ``isPrivate(mode:owner:)``.
-    static func read(_ file: String) throws(SecretError) -> KeyRing {
-        let text = try contents(of: file)
-        do throws(SecretFileError) {
-            return try KeyRing(secretFile: text)
-        } catch {
-            throw SecretError("\(file): \(error)")
+    /// - Throws: Also when the file is not private, and when the node's cluster may have members
+    ///   that get other secrets from the same file.
+    static func keyRing(in file: String, dataDirectory: String) throws(SecretError) -> KeyRing {
+        let bytes = try bytes(of: file)
+        if let cause = FormerSecrets.difference(in: bytes),
+            let level = DataDirectory.featureLevel(at: dataDirectory), level < .eighth
+        {
+            throw SecretError(FormerSecrets.refusal(of: file, cause: cause))
         }
+        let text = try text(of: bytes, in: file)
+        do { return try KeyRing(secretFile: text) } catch { throw SecretError("\(file): \(error)") }
     }
 }

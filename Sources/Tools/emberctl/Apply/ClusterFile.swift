@@ -1,5 +1,6 @@
 import APIDocuments
 import EmberCluster
+import HostSystem
 
 /// The file of `apply` and `diff`, with the secrets and the code that it names.
 struct ClusterFile {
@@ -11,6 +12,8 @@ struct ClusterFile {
     /// The files and variables that a value was read from. A plan names them, because a file from
     /// somebody else could send any of them to the cluster.
     private(set) var sources: [FileValue.Path: [String]] = [:]
+    /// The passwords of a user as emberctl 0.8.0 reads them, where that gives other ones.
+    private(set) var formerPasswords: [FileValue.Path: FileValue] = [:]
     private let path: String
     private var lines: [FileValue.Path: Int] = [:]
 
@@ -78,24 +81,45 @@ struct ClusterFile {
                     """)
         }
         guard let sources = root[user + ["passwords"]]?.items else { return }
-        let passwords = try sources.enumerated().map { index, source -> FileValue in
-            let path = user + ["passwords", "\(index)"]
-            guard let name = source[["env"]]?.text else {
-                return .text(try content(of: source, at: path, LocalFile.secret))
-            }
-            guard let password = variables(name) else {
+        let passwords = try sources.enumerated().map { index, source in
+            try password(from: source, at: user + ["passwords", "\(index)"], variables)
+        }
+        root[user + ["passwords"]] = .list(passwords.map { .text($0.current) })
+        if passwords.contains(where: { $0.former != $0.current }) {
+            formerPasswords[user] = .list(passwords.map { .text($0.former) })
+        }
+        self.sources[user + ["passwords"]] = sources.map(Self.name(ofSource:))
+        // Passwords end `nopass`, as in Redis.
+        root[user + ["needs_password"]] = root[user + ["needs_password"]] ?? .flag(true)
+    }
+
+    /// 0.8.0 takes the whole value of a variable, and the first line of a file with its mark.
+    private func password(
+        from source: FileValue, at path: FileValue.Path, _ variables: (String) -> String?
+    ) throws -> (current: String, former: String) {
+        let text: String
+        let former: String
+        if let name = source[["env"]]?.text {
+            guard let value = variables(name) else {
                 throw error(
                     at: path, "the variable \(name) is not set, or is empty",
                     hint: """
                         set the variable, or omit 'passwords' to keep the user's current passwords
                         """)
             }
-            return .text(password)
+            text = value
+            former = value
+        } else {
+            text = try content(of: source, at: path, LocalFile.readWithMark)
+            former = String(text.split(whereSeparator: \.isNewline).first ?? "")
         }
-        root[user + ["passwords"]] = .list(passwords)
-        self.sources[user + ["passwords"]] = sources.map(Self.name(ofSource:))
-        // Passwords end `nopass`, as in Redis.
-        root[user + ["needs_password"]] = root[user + ["needs_password"]] ?? .flag(true)
+        do {
+            return (
+                try Secret.parse(text, as: .password, from: Self.name(ofSource: source)), former
+            )
+        } catch let failure as CommandError {
+            throw error(at: path, failure.message, hint: failure.hint)
+        }
     }
 
     private mutating func completeLibrary(at path: FileValue.Path) throws {

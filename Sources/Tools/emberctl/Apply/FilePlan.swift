@@ -35,6 +35,7 @@ struct FilePlan {
             } catch let error as CommandError {
                 throw file.locating(error, at: change.path)
             }
+            if cluster.tags[change.path] != nil { try keepStoredPasswords(of: change, in: file) }
         }
     }
 
@@ -71,6 +72,32 @@ struct FilePlan {
         if let lockout = diff.lockout(by: change) { document.blockers.append(lockout) }
         let subject = change.path.joined(separator: ".")
         document.warnings += plan.warnings.map { "\(subject): \($0.inOurTerms)" }
+    }
+
+    /// An application that gets the same variable as `apply` logs in with its line end too. So a
+    /// file that has not changed must not replace the passwords that 0.8.0 has stored from it.
+    private func keepStoredPasswords(of change: ResourceChange, in file: ClusterFile) throws {
+        guard let former = file.formerPasswords[change.path] else { return }
+        let probe = ResourceChange(
+            path: change.path, title: change.title, method: "PATCH",
+            fields: [ResourceChange.Field(path: ["passwords"], new: former)])
+        // Passwords that the nodes refuse cannot be the stored ones.
+        do {
+            if try client.dryRun(request(for: probe)).changesResource { return }
+        } catch let error as CommandError where error.problem?.status == 422 {
+            return
+        }
+        throw file.error(
+            at: change.path + ["passwords"],
+            """
+            the stored password includes a line end, a byte-order mark or a comment of its file or \
+            variable, as emberctl 0.8.0 read it; applying the file would change the password
+            """,
+            hint: """
+                to change the password, remove that part from the file or variable; to keep the \
+                password, omit 'passwords', or write it as a JSON string, such as \
+                exact:"password\\n"
+                """)
     }
 
     private func request(for change: ResourceChange) throws -> APIRequest {

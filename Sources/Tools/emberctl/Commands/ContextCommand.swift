@@ -59,7 +59,7 @@ struct ContextCommand: ParsableCommand {
         func run() throws {
             var given = options.given
             if given.token_file == "-" {
-                given.token = try LocalFile.secret("-")
+                given.token = try Secret.token(in: "-")
                 given.token_file = nil
             }
             try ContextFile.update { file in

@@ -39,7 +39,7 @@ struct ExportToCommand: ParsableCommand {
     func run() throws {
         let client = try options.client()
         let body = ExportRequestDocument(
-            target: target, username: username, password: try passwordFile.map(LocalFile.secret),
+            target: target, username: username, password: try passwordFile.map(Secret.password),
             tls: tls ? true : nil)
         var export = Change(try APIRequest("POST", "/v1/exports", json: body))
         // The dry run visits the target's keys for up to 20 seconds.

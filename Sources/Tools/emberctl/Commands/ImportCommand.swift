@@ -142,14 +142,14 @@ struct ImportCommand: ParsableCommand {
     private func plannedChange() throws -> Change {
         var body = ImportRequestDocument(
             source: source, username: username,
-            password: try passwordFile.map(LocalFile.secret), merge: merge, partial: partial,
+            password: try passwordFile.map(Secret.password), merge: merge, partial: partial,
             tls: tls ? true : nil)
         body.allow_eviction = allowEviction ? true : nil
         body.feed = feed?.rawValue
         if !sentinel.isEmpty, let name = body.source.take() {
             body.sentinel = ImportSentinelDocument(
                 addresses: sentinel, name: name, username: sentinelUsername,
-                password: try sentinelPasswordFile.map(LocalFile.secret),
+                password: try sentinelPasswordFile.map(Secret.password),
                 tls: sentinelTLS ? true : nil)
         }
         var keyImport = Change(try APIRequest("POST", "/v1/imports", json: body))

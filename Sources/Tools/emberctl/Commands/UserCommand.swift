@@ -195,7 +195,7 @@ struct UserOptions: ParsableArguments {
         if enable || disable { document.is_enabled = enable }
         if anyPassword || !passwordFile.isEmpty {
             document.needs_password = !anyPassword
-            document.passwords = try passwordFile.map(LocalFile.secret)
+            document.passwords = try passwordFile.map(Secret.password)
         }
         return document
     }

@@ -1,4 +1,5 @@
 import Glibc
+import HostSystem
 
 /// How to reach one cluster. Options, variables and saved contexts each give a part of it.
 struct Context: Codable, Hashable, Sendable {
@@ -63,8 +64,11 @@ struct Context: Codable, Hashable, Sendable {
         {
             throw LocalFile.error("read", path)
         }
+        let given = try token.map {
+            try Secret.parse($0, as: .token, from: "the token of EMBER_TOKEN or of the context")
+        }
         let credentials = Credentials(
-            token: try token ?? token_file.map(LocalFile.secret), caFile: ca_file,
+            token: try given ?? token_file.map(Secret.token), caFile: ca_file,
             certFile: cert_file, keyFile: key_file, verifiesNodes: !isInsecure)
         return APIClient(
             endpoints: try parsedEndpoints(prefersTLS: isInsecure), credentials: credentials,

@@ -15,13 +15,15 @@ enum LocalFile {
         }
     }
 
-    /// The first line of a file that holds a token or a password. A node's bootstrap token file has
-    /// several while its token is replaced.
-    static func secret(_ path: String) throws -> String {
-        guard let line = try read(path).split(whereSeparator: \.isNewline).first else {
-            throw CommandError("\(path == "-" ? "standard input" : path) is empty", status: .usage)
+    /// The text of a file, which still begins with its byte-order mark if it has one.
+    static func readWithMark(_ path: String) throws -> String {
+        do {
+            let bytes = try TextFile.bytes(at: path)
+            let mark = bytes.starts(with: TextFile.byteOrderMark) ? "\u{FEFF}" : ""
+            return try mark + TextFile.decode(bytes, name: path)
+        } catch {
+            throw CommandError("\(error)", status: .usage)
         }
-        return String(line)
     }
 
     /// Throws unless ``replace(_:with:)`` may write there.
