@@ -1,6 +1,6 @@
 /// The version of Redis that a node is compared with. A node follows Redis 8.8 and Valkey 9.1 where
-/// they agree against Redis 7.0, and keeps the older reply where only Redis 8 has changed it. This
-/// is the whole list of both, and each row says what has changed.
+/// they agree against Redis 7.0, and keeps the older reply where only Redis 8 has changed it,
+/// unless that reply is wrong. This is the whole list of both, and each row says what has changed.
 package enum PeerVersion: Sendable {
     case redis7
     case redis8
@@ -35,8 +35,6 @@ package enum PeerVersion: Sendable {
                 && request.indices.count { ["ifeq", "nx", "xx"].contains(request.word($0)) } > 1
         // It takes a name `streams` for the keyword.
         case (.redis8, "xreadgroup"): request.indices.count { request.word($0) == "streams" } > 1
-        // It lowers an `ENTRIESREAD` to the entries that the stream ever had. Valkey does not.
-        case (.redis8, "xgroup"): request.has("entriesread")
         default: false
         }
     }
@@ -95,7 +93,7 @@ package enum PeerVersion: Sendable {
         }
         guard request.name == "xinfo" else { return (ours, theirs) }
         let fields = self == .redis7 ? Self.changedStreamFields : Self.newStreamFields
-        return (ours.dropping(fields), theirs.dropping(fields))
+        return (ours.dropping(fields), theirs.dropping(fields).withoutNegativeLags)
     }
 
     /// Whether the replies differ only in fields that expire in this very millisecond. If the hash
@@ -138,6 +136,19 @@ extension Reply {
         for index in elements.indices.prefix(other.elements.count) {
             reply.elements[index] = elements[index].withNumbers(
                 of: other.elements[index], within: tolerance)
+        }
+        return reply
+    }
+
+    /// Redis 8.8 has a negative lag if `XSETID` or a read puts a group ahead of its stream.
+    fileprivate var withoutNegativeLags: Reply {
+        var reply = self
+        for (index, element) in elements.enumerated() {
+            reply.elements[index] = element.withoutNegativeLags
+            guard index > 0, elements[index - 1].text == "lag", element.marker == ":" else {
+                continue
+            }
+            if element.text.hasPrefix("-") { reply.elements[index].bytes = Array("0".utf8) }
         }
         return reply
     }

@@ -50,6 +50,7 @@ extension PartitionView {
         didChangeGroups(of: entry)
         notify(.stream, "xgroup-create", call.arguments[2])
         propagate(call)
+        limitEntriesRead(of: GroupHandle(entry, frame[3])!, call)
         reply.ok()
     }
 
@@ -70,7 +71,19 @@ extension PartitionView {
         didChangeGroups(of: handle.entry)
         notify(.stream, "xgroup-setid", call.arguments[2])
         propagate(call)
+        limitEntriesRead(of: handle, call)
         reply.ok()
+    }
+
+    /// Lowers `ENTRIESREAD` to the entries that the stream ever had, as Redis 8.8 does.
+    ///
+    /// The correction is an effect of its own. Release 0.8.0 takes the number as it is, and its
+    /// replicas and logs must end with the same counter as their primary.
+    private func limitEntriesRead(of handle: GroupHandle, _ call: KeyspaceCall) {
+        let added = Int64(clamping: handle.entry.stream.value.entriesAdded)
+        guard !call.isEffect, handle.group.entriesRead > added else { return }
+        handle.change { group, _ in group.entriesRead = added }
+        propagate("XSETID", handle.entry.key) { $0.addState(of: handle.group) }
     }
 
     mutating func xgroupDestroy(_ call: KeyspaceCall, into reply: inout ReplyWriter) {

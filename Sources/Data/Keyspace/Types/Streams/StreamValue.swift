@@ -113,7 +113,8 @@ struct StreamProgress {
         group.lastDeliveredID = id
     }
 
-    /// The number of entries that the group has not delivered; nil if it is unknown.
+    /// The number of entries that the group has not delivered; nil if it is unknown. A counter
+    /// that a client has set, or that was imported, can be ahead of the stream. The lag is 0 then.
     func lag(of group: ConsumerGroup) -> Int64? {
         guard added != 0, length != 0 else { return 0 }
         if group.lastDeliveredID < firstID, maxDeletedID < firstID { return length }
@@ -121,7 +122,7 @@ struct StreamProgress {
         if read == ConsumerGroup.unknownCount || hasDeletions(from: group.lastDeliveredID) {
             read = entriesAdded(through: group.lastDeliveredID)
         }
-        return read == ConsumerGroup.unknownCount ? nil : added &- read
+        return read == ConsumerGroup.unknownCount ? nil : max(0, added &- read)
     }
 
     /// The counters give the answer only at both ends of the stream.
