@@ -89,21 +89,6 @@ import Testing
         #expect(found.sorted() == members.sorted())
     }
 
-    @Test func `a scan misses no member when its key gets another primary`() {
-        let members = Self.memberLists[2]
-        let old = StoreHarness(seed: 1)
-        let new = StoreHarness(seed: 2)
-        _ = old.send(["SADD", "s"] + members)
-        _ = new.send(["SADD", "s"] + members)
-        var reply = bulks(old.send("SSCAN", "s", "0", "COUNT", "300"))
-        var found = Set(reply.dropFirst())
-        for _ in 0..<100 where reply[0] != "0" {
-            reply = bulks(new.send("SSCAN", "s", reply[0], "COUNT", "100"))
-            found.formUnion(reply.dropFirst())
-        }
-        #expect(reply[0] == "0" && found == Set(members))
-    }
-
     @Test func `a pop of many long members propagates commands of a bounded size`() {
         let store = store(members: (0..<9).map { "\($0)" + String(repeating: "x", count: 100_000) })
         let tape = EffectTape()

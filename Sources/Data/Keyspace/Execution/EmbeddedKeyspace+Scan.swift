@@ -1,10 +1,6 @@
 // SCAN over all partitions. A cursor is a position in the one order in which the slots are visited,
-// partition by partition, and the cursor within that slot's table (`SlotTable.scan`):
-//
-//      bits 0-13   rank of the slot in that order
-//      bits 14-45  cursor within the table
-//
-// 0 is both the start and the end. In a database, a cursor is only that of its table.
+// partition by partition, and the cursor within that slot's table (`SlotTable.scan`). 0 is both the
+// start and the end. CursorFormat.swift has the layout.
 
 import EmberCluster
 import RESPCodec
@@ -17,17 +13,23 @@ extension EmbeddedKeyspace {
         guard let cursor = ScanOptions.cursor(call.arguments[1], into: &reply),
             var options = reply.parse(try ScanOptions(call.arguments, over: nil))
         else { return }
+        // All partitions have one seed. A call holds only those that it reads.
+        let first = Int(cursor % UInt64(HashSlot.count)) / layout.slotsPerPartition
+        let format = partitions.withPartition(first) { $0.cursorFormat(in: nil) }
+        guard var position = format.resume(cursor, into: &reply) else { return }
         let mark = reply.count
-        var position = ScanPosition(cursor: cursor)
         var budget = ScanBudget(keys: options.count)
         var written = 0
         while !budget.isSpent, position.rank < HashSlot.count {
             let index = position.rank / layout.slotsPerPartition
             written += partitions.withPartition(index) { partition in
-                partition.scan(from: &position, budget: &budget, &options, call, into: &reply)
+                partition.scan(
+                    from: &position, in: format, budget: &budget, &options, call, into: &reply)
             }
         }
-        options.finishReply(since: mark, cursor: position.cursor, count: written, into: &reply)
+        let next = format.cursor(
+            rank: position.rank % HashSlot.count, tableCursor: position.tableCursor)
+        options.finishReply(since: mark, cursor: next, count: written, into: &reply)
     }
 }
 
@@ -56,18 +58,6 @@ struct ScanPosition {
     var rank: Int
     /// Within the slot's table.
     var tableCursor: UInt32
-
-    var cursor: UInt64 {
-        guard rank < HashSlot.count else { return 0 }
-        return UInt64(tableCursor) * UInt64(HashSlot.count) + UInt64(rank)
-    }
-}
-
-extension ScanPosition {
-    init(cursor: UInt64) {
-        rank = Int(cursor % UInt64(HashSlot.count))
-        tableCursor = UInt32(truncatingIfNeeded: cursor / UInt64(HashSlot.count))
-    }
 }
 
 /// The options of the SCAN family: `[MATCH pattern] [COUNT count]`, with `[TYPE type]` for `SCAN`
@@ -148,19 +138,32 @@ struct ScanOptions {
 }
 
 extension StorePartition {
+    /// The format of `SCAN`. The order of keys depends only on the seed of the process.
+    func cursorFormat(in database: Database?) -> CursorFormat {
+        let own = fingerprint(opening: 0)
+        return database == nil ? CursorFormat(slotsWith: own) : CursorFormat(tableWith: own)
+    }
+
+    /// The format of the scans of elements. Each value has a seed of its own, so the order changes
+    /// when the slot's keys arrive again, by a migration or a full sync.
+    func elementCursorFormat(in slot: HashSlot) -> CursorFormat {
+        let generation = keeping.records[layout.tableIndex(of: slot)].generation ?? 0
+        return CursorFormat(tableWith: fingerprint(opening: generation ^ keeping.loadCount << 48))
+    }
+
     /// Goes on from a position in this partition until the budget is spent or the partition ends;
     /// writes the keys that the options allow and returns their number.
     ///
     /// An export also sees the slots that are not served. It may learn before this node does that
     /// a migration has given the node a slot, and it scans for that slot only once.
     mutating func scan(
-        from position: inout ScanPosition, budget: inout ScanBudget, _ options: inout ScanOptions,
-        _ call: KeyspaceCall, into reply: inout ReplyWriter
+        from position: inout ScanPosition, in format: CursorFormat, budget: inout ScanBudget,
+        _ options: inout ScanOptions, _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) -> Int {
         let now = call.time
         let firstRank = index * layout.slotsPerPartition
         var written = 0
-        while !budget.isSpent {
+        while !budget.isSpent || !format.holds(position.tableCursor) {
             let start = position.rank - firstRank
             let found =
                 call.tracker.isExport ? contents.nextOccupied(from: start) : nextServed(from: start)

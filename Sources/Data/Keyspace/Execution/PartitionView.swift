@@ -23,9 +23,11 @@ struct PartitionView: ~Copyable {
         get { partition.generator }
         set { partition.generator = newValue }
     }
-    /// Differs between stores whose tables have different orders.
-    var seedFingerprint: UInt64 { partition.fingerprint(opening: 0) }
-    var isReplica: Bool { partition.role == .replica }
+
+    /// Differs between stores whose values have different orders.
+    func elementCursorFormat(in slot: HashSlot) -> CursorFormat {
+        partition.elementCursorFormat(in: slot)
+    }
 
     /// Whether a read may also change its key, as `PFCOUNT` does.
     func mayWriteOnRead(in slot: HashSlot) -> Bool {

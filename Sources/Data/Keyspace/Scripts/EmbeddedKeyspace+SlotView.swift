@@ -52,14 +52,13 @@ extension StorePartition {
         let mark = reply.count
         let tableIndex = layout.tableIndex(of: slot)
         let rank = index * layout.slotsPerPartition + tableIndex
-        var position = ScanPosition(cursor: cursor)
-        if call.database != nil {
-            position = ScanPosition(rank: rank, tableCursor: UInt32(truncatingIfNeeded: cursor))
-        }
+        let format = cursorFormat(in: call.database)
+        guard var position = format.resume(cursor, into: &reply) else { return }
+        if call.database != nil { position.rank = rank }
         if position.rank < rank { position = ScanPosition(rank: rank, tableCursor: 0) }
         var budget = ScanBudget(keys: options.count)
         var count = 0
-        while position.rank == rank, !budget.isSpent {
+        while position.rank == rank, !budget.isSpent || !format.holds(position.tableCursor) {
             var seen = 0
             position.tableCursor = contents.tables[tableIndex].scan(from: position.tableCursor) {
                 seen += 1
@@ -70,8 +69,10 @@ extension StorePartition {
             budget.spend(keys: seen)
             if position.tableCursor == 0 { position.rank += 1 }
         }
-        var next = position.rank == rank ? position.cursor : 0
-        if call.database != nil { next /= UInt64(HashSlot.count) }
+        let shownRank = call.database == nil ? rank : 0
+        let next =
+            position.rank == rank
+            ? format.cursor(rank: shownRank, tableCursor: position.tableCursor) : 0
         options.finishReply(since: mark, cursor: next, count: count, into: &reply)
     }
 

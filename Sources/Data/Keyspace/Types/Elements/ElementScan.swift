@@ -1,11 +1,4 @@
-// `HSCAN`, `SSCAN` and `ZSCAN` share this code. Their cursor has two parts:
-//
-//      bits 0-31   position in the table of the elements
-//      bits 32-52  fingerprint of the hash seed, so that Lua and JavaScript keep all bits
-//
-// Each process orders the elements by a seed of its own. So after a move or a failover the new
-// primary begins the value again. A replica does not, or a client that reads from several nodes in
-// turn would never reach the end.
+// `HSCAN`, `SSCAN` and `ZSCAN` share this code. CursorFormat.swift has their cursor.
 
 import RESPCodec
 
@@ -43,9 +36,10 @@ extension PartitionView {
         else { return }
         guard let entry = lookup.entry else { return reply.raw("*2\r\n$1\r\n0\r\n*0\r\n") }
         guard let options = reply.parse(try ScanOptions(call.arguments, over: type)) else { return }
-        let own = seedFingerprint >> 43
-        let keepsPosition = given >> 32 == own || isReplica && given != 0
-        var cursor = keepsPosition ? given & 0xFFFF_FFFF : 0
+        let format = elementCursorFormat(in: call.slot)
+        // Any node returns all of a packed value in one page.
+        guard let start = format.resume(entry.isObject ? given : 0, into: &reply) else { return }
+        var cursor = UInt64(start.tableCursor)
         var scan = ElementScan(options: options)
         var budget = ScanBudget(keys: options.count)
         let mark = reply.count
@@ -53,10 +47,9 @@ extension PartitionView {
             scan.seen = 0
             cursor = step(entry, cursor, &scan, &reply)
             budget.spend(keys: scan.seen)
-        } while cursor != 0 && !budget.isSpent
-        if cursor != 0 { cursor |= (keepsPosition ? given >> 32 : own) << 32 }
+        } while cursor != 0 && !(budget.isSpent && format.holds(cursor))
         scan.options.finishReply(
-            since: mark, cursor: cursor, count: scan.admitted * (scan.includesValues ? 2 : 1),
-            into: &reply)
+            since: mark, cursor: format.cursor(tableCursor: UInt32(cursor)),
+            count: scan.admitted * (scan.includesValues ? 2 : 1), into: &reply)
     }
 }
