@@ -20,13 +20,16 @@ struct JSONTree: ~Copyable {
     deinit { json_decref(root) }
 
     /// Parses a whole document. Duplicate keys, NUL characters, invalid UTF-8 and nesting deeper
-    /// than `depthLimit` are errors.
+    /// than `depthLimit` are errors. A byte-order mark is ignored, as RFC 8259, section 8.1 allows.
     ///
     /// The depth is checked before jansson sees the text: its parser is recursive and would follow
     /// 2,048 levels, and a shallow document also bounds what a hostile one can allocate per byte.
-    static func parse(_ text: UnsafeRawBufferPointer, depthLimit: Int) throws(JSONReadError)
+    static func parse(_ bytes: UnsafeRawBufferPointer, depthLimit: Int) throws(JSONReadError)
         -> JSONTree
     {
+        let mark = TextFile.byteOrderMark
+        let text = UnsafeRawBufferPointer(
+            rebasing: bytes.dropFirst(bytes.starts(with: mark) ? mark.count : 0))
         if let position = firstExcessiveNesting(in: text, depthLimit: depthLimit) {
             throw JSONReadError(.tooDeep(limit: depthLimit, at: position, in: text))
         }
@@ -36,7 +39,16 @@ struct JSONTree: ~Copyable {
         let start = text.baseAddress ?? UnsafeRawPointer(bitPattern: 1)!
         let characters = start.assumingMemoryBound(to: CChar.self)
         guard let root = json_loadb(characters, text.count, flags, &error) else {
-            throw JSONReadError(.malformed(error, in: text))
+            var issue = JSONIssue.malformed(error, in: text)
+            // The parser calls UTF-16 an invalid token, or the end of the document.
+            if (try? TextFile.decode(text, name: "")) == nil, let location = issue.location {
+                issue.code = .malformed
+                issue.message = """
+                    \(location): the document is not UTF-8 text (it may be UTF-16 or Latin-1); \
+                    save it as UTF-8.
+                    """
+            }
+            throw JSONReadError(issue)
         }
         return JSONTree(adopting: root)
     }

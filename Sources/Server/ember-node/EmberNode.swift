@@ -21,7 +21,7 @@ enum EmberNode {
         var settings = reader.settings
         settings.resp.configFile = sources.configFile
         guard reader.problems.isEmpty, let tls = settings.tlsContext else {
-            for problem in reader.problems { complain(problem) }
+            for message in sources.messages(for: reader.problems) { complain(message) }
             exit(EX_USAGE)
         }
         if sources.wantsForcedConfiguration { return forceConfiguration(settings.dataDirectory) }

@@ -307,7 +307,7 @@ private func complaints<T: Decodable>(_ type: T.Type, _ text: String) -> [String
 
     @Test func `text that is no JSON is refused with line, column and byte`() throws {
         let bad = [
-            "", " ", "{", "[1,]", "{\"a\":1}x", "01", "\u{FEFF}1", "'a'", "nul", "1e400",
+            "", " ", "{", "[1,]", "{\"a\":1}x", "01", "1\u{FEFF}", "'a'", "nul", "1e400",
             "\"\\ud800\"", "\"\\u0000\"", "\"\u{1}\"",
         ]
         for text in bad {
@@ -319,6 +319,23 @@ private func complaints<T: Decodable>(_ type: T.Type, _ text: String) -> [String
         let location = try #require(error?.issues.first?.location)
         #expect((location.line, location.byte) == (2, 9))
         #expect(error?.description.contains("line 2") == true)
+    }
+
+    @Test func `a byte-order mark is ignored`() throws {
+        #expect(try read([String: String].self, "\u{FEFF}{\"a\": \"ü\"}\r\n") == ["a": "ü"])
+        #expect(complaints(Int.self, "\u{FEFF}") == [" malformed_json"])
+    }
+
+    @Test(arguments: ["", "\u{FEFF}"], [false, true])
+    func `a document in UTF-16 is refused with the cause`(mark: String, isBigEndian: Bool) {
+        let bytes = (mark + #"{"a": 1}"#).utf16.flatMap { unit in
+            withUnsafeBytes(of: isBigEndian ? unit.bigEndian : unit.littleEndian) { Array($0) }
+        }
+        let error = #expect(throws: JSONReadError.self) {
+            try JSONReader.read([String: Int].self, from: bytes)
+        }
+        #expect(error?.issues.map(\.code) == [.malformed])
+        #expect(error?.description.hasSuffix("save it as UTF-8.") == true)
     }
 
     @Test func `a key that occurs twice is refused`() {

@@ -1,6 +1,7 @@
 // The syntax of the shared files of AWS. See "AWS SDKs and Tools Reference Guide", "Shared config
 // and credentials files".
 
+import HostSystem
 import KeyArchive
 
 /// The settings of one profile. A nested setting has a name such as `s3.addressing_style`.
@@ -36,8 +37,7 @@ struct AWSFile {
         var title: String?
         // The latest setting that is not nested. Lines that are indented further may belong to it.
         var outer: (name: String, indent: Int, hasValue: Bool)?
-        let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-        for (number, whole) in zip(1..., lines) {
+        for (number, whole) in zip(1..., TextFile.lines(of: text)) {
             let line = whole.trimmed
             guard let first = line.first, first != "#", first != ";" else { continue }
             if first == "[", let end = line.firstIndex(of: "]") {

@@ -2,6 +2,7 @@
 // are read, limited and shown, so that errors, `--help` and the reference cannot disagree.
 
 import EmberCluster
+import HostSystem
 
 /// One setting of a node. ``all`` is the table.
 struct Setting {
@@ -168,13 +169,17 @@ extension SettingType<Duration> {
 
 extension SettingType<String> {
     static func path(_ unit: String) -> Self {
-        Self(unit: unit, show: { $0.isEmpty ? nil : $0 }, parse: { text, _ in text })
+        Self(unit: unit, show: { $0.isEmpty ? nil : $0 }) { text, problems in
+            guard let problem = ShellPath.problem(with: text) else { return text }
+            problems.append(problem)
+            return nil
+        }
     }
 
     /// A URL is refused, because the node would create a local directory with that name.
     static var directory: Self {
         Self(unit: "DIRECTORY", show: { $0.isEmpty ? nil : $0 }) { text, problems in
-            guard text.contains("://") else { return text }
+            guard text.contains("://") else { return path("DIRECTORY").parse(text, &problems) }
             problems.append("expected the path of a local directory, but got a URL")
             return nil
         }

@@ -3,6 +3,7 @@
 
 import EmberCluster
 import Glibc
+import HostSystem
 import ObjectStorage
 
 /// Texts by the name of their setting, with where each came from. The command line beats the
@@ -27,6 +28,8 @@ struct SettingSources {
     /// The variables that the tools of AWS read.
     private(set) var awsVariables: [String: String] = [:]
     private(set) var configFile: String?
+    /// Why the configuration file as a whole is of no use.
+    private var fileRefusal: String?
     private let table = Setting.all
 
     /// - Parameters:
@@ -85,8 +88,7 @@ struct SettingSources {
             ["config", "export-set-aside"].contains(name)
                 || table.contains(where: { $0.name == name })
         else {
-            let guess = table.map(\.name).closest(to: name).map { "did you mean --\($0)?" }
-            problems.append("unknown option --\(name); \(guess ?? "see ember-node --help")")
+            problems.append("unknown option --\(name.excerpt()); \(hint(forOption: name))")
             // Its value, if it has one, is not another problem.
             if parts.count == 1, rest.first?.hasPrefix("--") == false { rest.removeFirst() }
             return nil
@@ -96,6 +98,14 @@ struct SettingSources {
             return nil
         }
         return (name, text)
+    }
+
+    private func hint(forOption name: String) -> String {
+        let counterpart = RedisCounterpart(of: name)
+        if case .setting(let ours) = counterpart { return "did you mean --\(ours)?" }
+        if let counterpart { return "it is a setting of Redis; \(counterpart.advice)" }
+        return table.map(\.name).closest(to: name).map { "did you mean --\($0)?" }
+            ?? "see ember-node --help"
     }
 
     // MARK: Environment
@@ -112,13 +122,15 @@ struct SettingSources {
         for line in environment where line.hasPrefix("EMBER_") {
             let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             let name = String(parts[0])
-            let text = parts.count == 2 ? String(parts[1]) : ""
+            let raw = parts.count == 2 ? String(parts[1]) : ""
+            let text = Self.trimmed(raw)
             if Self.isServiceLink(name, text) {
                 serviceLinks.append(name)
             } else if name == "EMBER_CONFIG" {
                 configFile = configFile ?? Self.unquoted(text)
             } else if let setting = table.first(where: { $0.variable == name }) {
                 found[setting.name] = Value(text: Self.unquoted(text), origin: name)
+                if setting.name == "data-dir", raw != text { checkUnused(directory: raw, name) }
             } else if !Self.clientVariables.contains(name) {
                 // Other programs may use variables with this prefix, so this is only a warning.
                 warnings.append("unknown environment variable \(name); see ember-node --help")
@@ -134,6 +146,23 @@ struct SettingSources {
                 """)
         }
         return found
+    }
+
+    /// Docker keeps the CR of an environment file that was saved on Windows, and a space at the end
+    /// of a line. A value that needs such a space can have quotes.
+    private static func trimmed(_ text: String) -> String {
+        let start = text.drop(while: \.isWhitespace)
+        return String(start.dropLast(start.reversed().prefix(while: \.isWhitespace).count))
+    }
+
+    /// Release 0.8.0 did not trim the variable. Its data must not be left behind in silence.
+    private mutating func checkUnused(directory: String, _ variable: String) {
+        guard access(directory, F_OK) == 0 else { return }
+        problems.append(
+            """
+            \(variable): the directory '\(directory)' exists, with whitespace around its name; \
+            rename it to '\(Self.unquoted(Self.trimmed(directory)))'
+            """)
     }
 
     /// Whether Kubernetes created the variable for a service whose name begins with `ember`:
@@ -158,72 +187,31 @@ struct SettingSources {
 
     // MARK: File
 
-    /// The file is bounded: a configuration of more than a mebibyte is a mistake.
-    private static let fileByteLimit = 1 << 20
-
     private mutating func read(file path: String) {
-        guard let file = fopen(path, "r") else {
-            problems.append("cannot read \(path): \(String(cString: strerror(errno)))")
-            return
+        if let problem = ShellPath.problem(with: path) {
+            return refuseFile("--config: \(problem.escapingControls)")
         }
-        defer { fclose(file) }
-        var bytes = [UInt8](repeating: 0, count: Self.fileByteLimit + 1)
-        let count = fread(&bytes, 1, bytes.count, file)
-        guard count <= Self.fileByteLimit else {
-            problems.append(
-                """
-                \(path) is too large for a configuration file; the limit is \(Self.fileByteLimit) \
-                bytes
-                """)
-            return
-        }
-        let text = String(decoding: bytes[..<count], as: UTF8.self)
-        let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-        for (number, line) in lines.enumerated() {
-            read(line: line, origin: "\(path) line \(number + 1)")
+        do {
+            let file = try ConfigurationFile(reading: path)
+            values = file.values
+            problems += file.problems
+        } catch {
+            refuseFile(error.message)
         }
     }
 
-    /// Reads `name = value` or `name value`; `#` begins a comment. A value may have quotes. It
-    /// needs them if it contains a space or a `#`.
-    private mutating func read(line: Substring, origin: String) {
-        let content = line.drop(while: Self.isBlank)
-        let name = content.prefix { !Self.isBlank($0) && $0 != "=" && $0 != "#" }
-        var rest = content.dropFirst(name.count).drop(while: Self.isBlank)
-        if name.isEmpty, rest.isEmpty || rest.first == "#" { return }
-        guard table.contains(where: { $0.name == name }) else {
-            let guess = table.map(\.name).closest(to: String(name)).map {
-                "; did you mean '\($0)'?"
-            }
-            problems.append("\(origin): unknown setting '\(name)'\(guess ?? "")")
-            return
-        }
-        if rest.first == "=" { rest = rest.dropFirst().drop(while: Self.isBlank) }
-        guard let text = Self.value(at: rest) else {
-            problems.append(
-                "\(origin): expected '\(name) = value'; quote a value that contains spaces")
-            return
-        }
-        values[String(name)] = Value(text: text, origin: origin)
+    private mutating func refuseFile(_ message: String) {
+        fileRefusal = message
+        problems.append(message)
     }
 
-    /// The single value at the start of `text`; nil if there is none, or if more text follows it.
-    private static func value(at text: Substring) -> String? {
-        guard let first = text.first, first != "#" else { return nil }
-        let isQuoted = first == "\"" || first == "'"
-        let value =
-            isQuoted
-            ? text.dropFirst().prefix { $0 != first } : text.prefix { !isBlank($0) && $0 != "#" }
-        var rest = text[value.endIndex...]
-        if isQuoted {
-            guard rest.first == first else { return nil }
-            rest = rest.dropFirst()
-        }
-        rest = rest.drop(while: isBlank)
-        return rest.isEmpty || rest.first == "#" ? String(value) : nil
-    }
-
-    private static func isBlank(_ character: Character) -> Bool {
-        character == " " || character == "\t" || character == "\r" || character == "\r\n"
+    /// What to print for the problems that the sources and the reader have found.
+    func messages(for problems: [String]) -> [String] {
+        // Without the file, other problems are only consequences, such as a missing data directory.
+        if let fileRefusal { return [fileRefusal] }
+        let shown = problems.prefix(ErrorLimits.listLength).map(\.escapingControls)
+        let more =
+            shown.count < problems.count ? ["there are more errors; correct these first"] : []
+        return shown + more
     }
 }

@@ -19,7 +19,11 @@ struct ContextFile: Codable, Hashable, Sendable {
 
     /// It is empty if there is no file.
     static func load() throws -> ContextFile {
-        guard let path, access(path, F_OK) == 0 else { return ContextFile() }
+        guard let path else { return ContextFile() }
+        try Directory.requireExpanded(path)
+        // After `sudo -u`, the home may be out of reach. That is an error only for a named file.
+        let isNamed = Environment.variable("EMBER_CONTEXTS_FILE") != nil
+        guard access(path, F_OK) == 0 || (errno != ENOENT && isNamed) else { return ContextFile() }
         let text = try LocalFile.read(path)
         do {
             return try JSONReader.read(Self.self, from: Array(text.utf8), unknownFields: .ignored)
@@ -38,6 +42,7 @@ struct ContextFile: Codable, Hashable, Sendable {
                 hint: "set HOME or EMBER_CONTEXTS_FILE",
                 status: .usage)
         }
+        try Directory.requireExpanded(path)
         Directory.makeParents(of: path, mode: 0o700)
         let lock = open(path + ".lock", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard lock >= 0 else { throw LocalFile.error("write", path) }

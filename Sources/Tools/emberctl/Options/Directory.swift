@@ -1,4 +1,5 @@
 import Glibc
+import HostSystem
 
 /// Directories, by the calls of the C library.
 enum Directory {
@@ -9,9 +10,16 @@ enum Directory {
         hint: String =
             "specify a path on this machine"
     ) throws {
+        try requireExpanded(path)
         guard path.contains("://") || path.hasPrefix("s3:") else { return }
         // The URL is not repeated, because it may contain a password.
         throw CommandError("expected a local directory, but got a URL", hint: hint, status: .usage)
+    }
+
+    /// Throws for a path such as `~/backup`, so that no directory named `~` is created.
+    static func requireExpanded(_ path: String) throws {
+        guard let problem = ShellPath.problem(with: path) else { return }
+        throw CommandError(problem, status: .usage)
     }
 
     /// Makes it with its parents. It is no error if it is there.

@@ -95,8 +95,11 @@ struct GlobalOptions: ParsableArguments {
 
 /// The variables of the process.
 enum Environment {
-    /// Nil if it is not set, or empty.
+    /// Nil if it is not set, or empty. A line end after the value is dropped, because an
+    /// environment file that was saved on Windows leaves a CR there.
     static func variable(_ name: String) -> String? {
-        getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
+        guard var value = getenv(name).map({ String(cString: $0) }) else { return nil }
+        if value.last?.isNewline == true { value.removeLast() }
+        return value.isEmpty ? nil : value
     }
 }
