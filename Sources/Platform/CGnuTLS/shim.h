@@ -32,4 +32,7 @@ static inline unsigned int ember_tls_verify_flags(bool checks_time) {
 /// Frees memory that GnuTLS has allocated.
 static inline void ember_tls_free(void *memory) { gnutls_free(memory); }
 
+/// Of the C library, whose headers declare it only with `_GNU_SOURCE`.
+int memfd_create(const char *name, unsigned int flags);
+
 #endif

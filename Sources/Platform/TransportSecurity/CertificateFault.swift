@@ -33,7 +33,7 @@ package struct CertificateFault: Hashable, Sendable, CustomStringConvertible {
     package static func ofServer(_ chain: String, host: String, caFile: String?) -> Self? {
         guard let chain = try? Certificates(pem: chain) else { return nil }
         do throws(TLSError) {
-            let files = try [caFile].compactMap { $0 }.map(PEMFile.init)
+            let files = try [caFile].compactMap { $0 }.map(PEMFile.init(_:))
             let cas = try files.map(Certificates.init)
             if let fault = chain.faults(asServer: [host], cas: cas, at: TLSContext.now).first {
                 return fault

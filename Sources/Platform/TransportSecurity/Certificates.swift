@@ -57,15 +57,14 @@ final class Certificates: @unchecked Sendable {
     private(set) var handles: [gnutls_x509_crt_t?] = []
 
     init(_ file: PEMFile) throws(TLSError) {
-        handles = try file.withDatum { Self.parse($0, from: file.path) }.get()
+        guard !file.certificates.isEmpty else {
+            throw TLSError("\(file.path) contains no certificate")
+        }
+        handles = try file.chain.withDatum { Self.parse($0, from: file.path) }.get()
     }
 
     init(pem: String) throws(TLSError) {
-        var bytes = Array(pem.utf8)
-        handles = try bytes.withUnsafeMutableBufferPointer {
-            var datum = gnutls_datum_t(data: $0.baseAddress, size: UInt32($0.count))
-            return Self.parse(&datum, from: "the chain")
-        }.get()
+        handles = try Array(pem.utf8).withDatum { Self.parse($0, from: "the chain") }.get()
     }
 
     private static func parse(
@@ -192,14 +191,22 @@ final class TrustList: @unchecked Sendable {
     /// The system's CAs take megabytes, so they are read when they are first needed.
     static let system = try? TrustList([], withSystem: true)
 
-    init(_ files: [PEMFile], withSystem: Bool = false) throws(TLSError) {
+    /// - Parameter forClients: Whether it verifies clients or servers. A file may trust a CA for
+    ///   only one of them.
+    init(_ files: [PEMFile], forClients: Bool = false, withSystem: Bool = false) throws(TLSError) {
         try TLSError.check(
             gnutls_x509_trust_list_init(&handle, 0), "cannot allocate memory for trusted CAs")
         for file in files {
-            let code = file.withDatum {
-                gnutls_x509_trust_list_add_trust_mem(handle, $0, nil, GNUTLS_X509_FMT_PEM, 0, 0)
+            for certificate in file.certificates {
+                // A removed certificate is distrusted also in a chain that leads to another CA.
+                let code = certificate.text.withDatum {
+                    certificate.vouches(forClients: forClients)
+                        ? gnutls_x509_trust_list_add_trust_mem(
+                            handle, $0, nil, GNUTLS_X509_FMT_PEM, 0, 0)
+                        : gnutls_x509_trust_list_remove_trust_mem(handle, $0, GNUTLS_X509_FMT_PEM)
+                }
+                try TLSError.check(code, file.path)
             }
-            try TLSError.check(code, file.path)
         }
         // A system without CAs trusts nobody, and each verification says so.
         if withSystem, let path = SystemCAs.file {

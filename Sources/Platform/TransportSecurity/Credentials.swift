@@ -12,8 +12,8 @@ struct CredentialFiles {
     init(_ settings: TLSSettings) throws(TLSError) {
         server = try Self.pair(settings.certificateFile, settings.keyFile)
         client = try Self.pair(settings.clientCertificateFile, settings.clientKeyFile)
-        trustedCAs = try settings.caFile.map(PEMFile.init)
-        outgoingCAs = try settings.outgoingCAFile.map(PEMFile.init)
+        trustedCAs = try settings.caFile.map(PEMFile.init(_:))
+        outgoingCAs = try settings.outgoingCAFile.map(PEMFile.init(_:))
     }
 
     /// Changes when one of the files does.
@@ -64,7 +64,7 @@ final class Credentials: Sendable {
         } else {
             self.client = try Identity()
         }
-        clientCAs = try TrustList([files.trustedCAs].compactMap { $0 })
+        clientCAs = try TrustList([files.trustedCAs].compactMap { $0 }, forClients: true)
         // Without a CA, members can still share one self-signed certificate.
         let own = files.trustedCAs == nil ? files.server?.certificate : nil
         serverCAs = try TrustList(named + [own].compactMap { $0 })
@@ -207,20 +207,42 @@ final class Identity: @unchecked Sendable {
     convenience init(_ files: CredentialFiles.Pair, as use: TLSCertificate.Use) throws(TLSError) {
         try self.init()
         let chain = try Certificates(files.certificate)
-        let path = files.certificate.path
-        let code = files.certificate.withDatum { certificate in
-            files.key.withDatum {
-                gnutls_certificate_set_x509_key_mem(handle, certificate, $0, GNUTLS_X509_FMT_PEM)
-            }
+        guard let key = files.key.key else {
+            throw TLSError(Self.unreadableKey(files.key))
         }
-        guard code != GNUTLS_E_CERTIFICATE_KEY_MISMATCH else {
-            throw TLSError(
-                "the private key \(files.key.path) does not match the certificate \(path)")
-        }
-        try TLSError.check(
-            code, "\(files.key.path) contains no private key that can be read without a password")
+        let code = load(files.certificate.chain, key)
+        guard code != GNUTLS_E_CERTIFICATE_KEY_MISMATCH else { throw Self.mismatch(of: files, key) }
+        try TLSError.check(code, Self.unreadableKey(files.key))
         certificate = chain.validity(as: use)
         self.chain = chain
+    }
+
+    private func load(_ chain: [UInt8], _ key: [UInt8]) -> Int32 {
+        chain.withDatum { chain in
+            key.withDatum {
+                gnutls_certificate_set_x509_key_mem(handle, chain, $0, GNUTLS_X509_FMT_PEM)
+            }
+        }
+    }
+
+    private static func unreadableKey(_ file: PEMFile) -> String {
+        "\(file.path) contains no private key that can be read without a password"
+    }
+
+    private static func mismatch(of files: CredentialFiles.Pair, _ key: [UInt8]) -> TLSError {
+        let path = files.certificate.path
+        let position = files.certificate.certificates.firstIndex {
+            ((try? Identity())?.load($0.text, key) ?? -1) >= 0
+        }
+        guard let position else {
+            return TLSError(
+                "the private key \(files.key.path) does not match the certificate \(path)")
+        }
+        return TLSError(
+            """
+            the certificates in \(path) are in the wrong order: the private key belongs to \
+            certificate \(position + 1); put that certificate first, followed by its issuers
+            """)
     }
 
     deinit { if let handle { gnutls_certificate_free_credentials(handle) } }

@@ -1,74 +1,68 @@
 internal import CGnuTLS
 internal import Glibc
+internal import HostSystem
 
-/// The text of a file with certificates or a key. It is wiped when the object is let go.
-final class PEMFile {
+/// The certificates and the key of a file, in a form that GnuTLS reads.
+struct PEMFile {
     let path: String
-    private let bytes: UnsafeMutableBufferPointer<UInt8>
-    private var count = 0
+    let bytes: [UInt8]
+    let certificates: [TrustedCertificate]
+    /// The first private key, as PEM; nil if the file has none.
+    let key: [UInt8]?
 
-    /// The CAs of a whole system take a quarter of this.
-    private static let byteLimit = 1 << 20
-
-    /// - Throws: Also for a file that ends inside a block. GnuTLS would take the blocks before.
+    /// Reads a regular file. A node reads its files again and again, which a pipe does not allow.
     init(_ path: String) throws(TLSError) {
-        // Opening a pipe must not wait for its writer.
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        guard descriptor >= 0 else { throw Self.systemError(path) }
-        defer { close(descriptor) }
         var status = stat()
-        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
-            status.st_size <= Self.byteLimit
-        else { throw TLSError("\(path) must be a regular file of at most \(Self.byteLimit) bytes") }
-        self.path = path
-        bytes = .allocate(capacity: status.st_size + 1)
-        while count < status.st_size {
-            let got = read(descriptor, bytes.baseAddress! + count, status.st_size - count)
-            guard got >= 0 else { throw Self.systemError(path) }
-            if got == 0 { break }
-            count += got
+        guard stat(path, &status) == 0 else {
+            throw TLSError("\(path): \(String(cString: strerror(errno)))")
         }
-        let blocks = occurrences(of: "-----BEGIN ")
-        guard blocks > 0 else { throw TLSError("\(path) contains no PEM block") }
-        guard occurrences(of: "-----") == 4 * blocks else {
+        guard status.st_mode & S_IFMT == S_IFREG else {
+            throw TLSError("\(path) must be a regular file")
+        }
+        try self.init(fileOrPipe: path)
+    }
+
+    /// - Throws: Also for a file that ends inside a block.
+    init(fileOrPipe path: String) throws(TLSError) {
+        self.path = path
+        // Not decoded as text, because tools write names in any encoding between the blocks.
+        do { bytes = try TextFile.bytes(at: path) } catch { throw TLSError(error.description) }
+        guard let blocks = PEMBlock.all(in: bytes) else {
             throw TLSError("\(path) contains a truncated PEM block")
         }
+        guard !blocks.isEmpty else {
+            let advice = "; save it as UTF-8 text, or convert it from DER or PKCS #12 with openssl"
+            throw TLSError("\(path) contains no PEM block" + (bytes.contains(0) ? advice : ""))
+        }
+        certificates = try blocks.map { (block) throws(TLSError) in
+            try TrustedCertificate(block, in: path)
+        }.compactMap(\.self)
+        key = blocks.first(where: \.isPrivateKey)?.text
     }
 
-    deinit {
-        gnutls_memset(bytes.baseAddress, 0, bytes.count)
-        bytes.deallocate()
+    /// All certificates, as PEM.
+    var chain: [UInt8] { certificates.flatMap(\.text) }
+
+    /// The certificates that may verify clients, or servers, as PEM.
+    func authorities(forClients: Bool) -> [UInt8] {
+        certificates.filter { $0.vouches(forClients: forClients) }.flatMap(\.text)
     }
 
-    /// Valid as long as this object.
-    private var datum: gnutls_datum_t {
-        gnutls_datum_t(data: bytes.baseAddress, size: UInt32(count))
-    }
-
-    func withDatum<Result>(_ body: (UnsafePointer<gnutls_datum_t>) -> Result) -> Result {
-        withExtendedLifetime(self) { withUnsafePointer(to: datum, body) }
-    }
-
-    /// SHA-256 of the text.
+    /// SHA-256 of the file.
     var digest: [UInt8] {
         var digest = [UInt8](repeating: 0, count: 32)
-        gnutls_hash_fast(GNUTLS_DIG_SHA256, bytes.baseAddress, count, &digest)
+        gnutls_hash_fast(GNUTLS_DIG_SHA256, bytes, bytes.count, &digest)
         return digest
     }
+}
 
-    private func occurrences(of mark: String) -> Int {
-        let mark = Array(mark.utf8)
-        var found = 0
-        var offset = 0
-        while offset + mark.count <= count {
-            let isMatch = memcmp(bytes.baseAddress! + offset, mark, mark.count) == 0
-            if isMatch { found += 1 }
-            offset += isMatch ? mark.count : 1
+extension [UInt8] {
+    /// Lends the bytes to a function of GnuTLS that only reads them.
+    func withDatum<Result>(_ body: (UnsafePointer<gnutls_datum_t>) -> Result) -> Result {
+        withUnsafeBufferPointer { buffer in
+            var datum = gnutls_datum_t(
+                data: UnsafeMutablePointer(mutating: buffer.baseAddress), size: UInt32(count))
+            return body(&datum)
         }
-        return found
-    }
-
-    private static func systemError(_ path: String) -> TLSError {
-        TLSError("\(path): \(String(cString: strerror(errno)))")
     }
 }

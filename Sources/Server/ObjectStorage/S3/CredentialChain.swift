@@ -8,6 +8,7 @@ import HostSystem
 import JSONCoding
 import KeyArchive
 import Synchronization
+import TransportSecurity
 
 struct AccessKeys: Equatable, Sendable {
     let id: String
@@ -171,7 +172,7 @@ final class CredentialChain: Sendable {
         ])
         let request = HTTPRequest(
             method: "POST", url: "\(tokenService.url)/", body: Array(form.utf8),
-            caFile: tokenService.caFile)
+            caFile: tokenService.caFile.map(CurlFiles.authorities))
         let source = "\(tokenService.url) for the role \(role)"
         let xml = try fetch(request, from: source, for: call).xml
         let keys = AccessKeys(

@@ -6,6 +6,7 @@ import EmberCluster
 import Glibc
 import JSONCoding
 import KeyArchive
+import TransportSecurity
 
 struct S3Request: Sendable {
     var method: String
@@ -120,7 +121,8 @@ final class S3Client: Sendable {
         let body = request.body ?? []
         var prepared = HTTPRequest(
             method: request.method, url: address.url(of: request.name, query: request.query),
-            headers: request.headers, body: request.body, caFile: address.caFile)
+            headers: request.headers, body: request.body,
+            caFile: address.caFile.map(CurlFiles.authorities))
         prepared.replyByteLimit += request.replyByteCount
         // No byte seems to move while the kernel sends what it has taken, up to 4 MB.
         let draining = Duration.seconds(min(body.count, 4 << 20) / Self.slowestRate)

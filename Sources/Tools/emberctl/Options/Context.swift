@@ -1,5 +1,6 @@
 import Glibc
 import HostSystem
+import TransportSecurity
 
 /// How to reach one cluster. Options, variables and saved contexts each give a part of it.
 struct Context: Codable, Hashable, Sendable {
@@ -67,9 +68,15 @@ struct Context: Codable, Hashable, Sendable {
         let given = try token.map {
             try Secret.parse($0, as: .token, from: "the token of EMBER_TOKEN or of the context")
         }
+        let files: CurlFiles
+        do {
+            files = try CurlFiles(caFile: ca_file, certificateFile: cert_file, keyFile: key_file)
+        } catch {
+            throw CommandError(error.description, status: .usage)
+        }
         let credentials = Credentials(
-            token: try given ?? token_file.map(Secret.token), caFile: ca_file,
-            certFile: cert_file, keyFile: key_file, verifiesNodes: !isInsecure)
+            token: try given ?? token_file.map(Secret.token), caFile: files.caFile,
+            certFile: files.certificateFile, keyFile: files.keyFile, verifiesNodes: !isInsecure)
         return APIClient(
             endpoints: try parsedEndpoints(prefersTLS: isInsecure), credentials: credentials,
             retryTimeout: retryTimeout)
