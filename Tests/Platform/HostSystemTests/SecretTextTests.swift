@@ -44,7 +44,9 @@ import Testing
     }
 
     @Test func `marks, line ends and lines of comment do not change a password`() throws {
-        let passwords = ["p", "two words", "a#b", "pässwörd", "it's", "\"x", "//x", "a=b;", "exact:"]
+        let passwords = [
+            "p", "two words", "a#b", "pässwörd", "it's", "\"x", "//x", "a=b;", "exact:",
+        ]
         for seed: UInt64 in 0..<500 {
             var random = SplitMix64(seed: seed)
             let password = passwords.randomElement(using: &random)!

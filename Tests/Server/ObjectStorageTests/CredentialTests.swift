@@ -107,7 +107,7 @@ import Testing
         func write(_ id: String) throws -> String {
             try directory.file(
                 "credentials",
-                "[default]\naws_access_key_id=other\n[own]\r\naws_access_key_id = \(id)\r\n"
+                "[default]\naws_access_key_id=other\n[own]\r\naws_access_key_id = \(id) # a\r\n"
                     + "# aws_access_key_id = old\naws_secret_access_key = a=b\n")
         }
         let store = try bucket.store([
@@ -181,6 +181,7 @@ import Testing
     @Test(arguments: [
         (["AWS_EC2_METADATA_DISABLED": "true"], "set AWS_ACCESS_KEY_ID"),
         (["AWS_ACCESS_KEY_ID": "id"], "requires AWS_SECRET_ACCESS_KEY"),
+        (["AWS_ACCESS_KEY_ID": "\"id\""], "AWS_ACCESS_KEY_ID: line 1 is in quotes"),
         (["AWS_PROFILE": "lost"], "profile 'lost' not found"),
         (["AWS_DEFAULT_PROFILE": "lost"], "check AWS_DEFAULT_PROFILE"),
         (["AWS_CONFIG_FILE": "$HOME/config"], "AWS_CONFIG_FILE must be a path without variables"),

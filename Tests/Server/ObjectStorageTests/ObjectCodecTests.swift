@@ -65,6 +65,13 @@ import Testing
         #expect(!codec.accepts(key: oldID))
     }
 
+    @Test(arguments: ["\u{FEFF}# ours\r\n\(old)\r\n", "\u{A0}\(old)#first key", "\(old) # a # b\r"])
+    func `a key opens its frames however its file is saved`(text: String) throws {
+        let (stored, key) = try codec(Self.old).encode(plain, context: [])
+        #expect(
+            try codec(text).decode(stored, key: key, context: [], byteCount: plain.count) == plain)
+    }
+
     @Test func `with a key, frames in clear need the line none`() throws {
         let (stored, _) = try codec(nil).encode(plain, context: [])
         let strict = try codec(Self.old)

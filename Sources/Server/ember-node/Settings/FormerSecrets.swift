@@ -38,7 +38,8 @@ enum FormerSecrets {
         node, and rotate the secret first. Create one file NEW for all nodes with 'openssl rand \
         -hex 32 >NEW', and copy each node's secret file to OLD. Then overwrite the secret file \
         with the output of these commands in turn, and send SIGHUP to all nodes after each step: \
-        '(cat OLD; echo; cat NEW)', 'cat NEW OLD', 'cat NEW'
+        '(cat OLD; echo; cat NEW)', 'cat NEW OLD', 'cat NEW'. If no node has used the file in \
+        this form yet, correct the file instead
         """
     }
 
