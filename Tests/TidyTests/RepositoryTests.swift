@@ -100,6 +100,10 @@ import Testing
         expectNone(of: CallRules.errorTables)
     }
 
+    @Test func `text files have one reader`() {
+        expectNone(of: ReaderRules.ownReaders)
+    }
+
     @Test func `nothing is forced in Sources`() {
         expectNone(of: CallRules.forcedCasts)
     }

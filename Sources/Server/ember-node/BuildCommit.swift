@@ -2,6 +2,7 @@
 // file beside the program, so that a new commit does not compile anything again.
 
 import Glibc
+import HostSystem
 
 enum BuildCommit {
     /// Nil when the program was built in another way.
@@ -12,18 +13,14 @@ enum BuildCommit {
         guard let path = realpath(link, nil) else { return nil }
         defer { free(path) }
         let program = String(cString: path)
-        let file = open(program + ".commit", O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return nil }
-        defer { close(file) }
+        let file = program + ".commit"
         var built = stat()
         var written = stat()
-        guard stat(program, &built) == 0, fstat(file, &written) == 0,
+        guard stat(program, &built) == 0, stat(file, &written) == 0,
             (built.st_mtim.tv_sec, built.st_mtim.tv_nsec)
                 <= (written.st_mtim.tv_sec, written.st_mtim.tv_nsec)
         else { return nil }
-        var bytes = [UInt8](repeating: 0, count: 64)
-        let count = read(file, &bytes, bytes.count)
-        let text = String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)
-        return text.split(whereSeparator: \.isWhitespace).first.map(String.init)
+        let text = try? TextFile.read(file)
+        return text?.split(whereSeparator: \.isWhitespace).first.map(String.init)
     }
 }

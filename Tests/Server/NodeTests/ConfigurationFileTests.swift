@@ -92,6 +92,7 @@ import Testing
             messages(["--data-dir=d", "--tls-cert-file=\(typed)"]), messages(["--config=\(typed)"]),
         ]
         for messages in printed {
+            #expect(messages.count == 1, "\(messages)")
             #expect(messages.first?.hasSuffix("a shell expands; write the full path") == true)
         }
         #expect(messages(["--data-dir", "./\(typed)"]) == [])

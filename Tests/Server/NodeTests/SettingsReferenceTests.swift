@@ -65,7 +65,11 @@ import Testing
         | the file that `--config` or `EMBER_CONFIG` names | `port = 7001` |
 
         In the file, `#` begins a comment, and a value with a space or a `#` needs quotes.
-        If a setting is invalid, the node prints all errors and exits with status 64.
+        Save the file as UTF-8, with any line ends. A `redis.conf` needs to be
+        [translated](../from-redis.md#translate-your-configuration).
+        Write paths in full, because the node refuses a path that begins with `~` or `$`.
+        Whitespace around the value of a variable is ignored.
+        If a setting is invalid, the node prints the errors and exits with status 64.
         An unknown environment variable only causes a warning.
         `ember-node --help` also lists the options that are not settings, such as `--repair-keys`.
         """

@@ -64,7 +64,9 @@ struct AWSEnvironment: Sendable {
     private func sharedFile(_ variable: String, or name: String) throws(ArchiveError) -> AWSFile {
         var path = self[variable] ?? "~/.aws/\(name)"
         if path.hasPrefix("~/"), let home = self["HOME"] { path = home + path.dropFirst() }
-        if path != "/dev/null", access(path, F_OK) == 0 {
+        // The home of a service may be out of reach. That is an error only for a named file.
+        let isNamed = self[variable] != nil
+        if path != "/dev/null", access(path, F_OK) == 0 || (errno != ENOENT && isNamed) {
             return try AWSFile(Self.read(path), at: path)
         }
         // The AWS CLI would expand such a path, and might find a file.

@@ -49,6 +49,7 @@ struct ConfigurationFile {
     private func isOurs(_ name: String) -> Bool { table.contains { $0.name == name } }
 
     private func unknown(_ name: String) -> String {
+        if name.isEmpty { return "expected the name of a setting before '='" }
         if let counterpart = RedisCounterpart(of: name) {
             return "'\(name.excerpt())' is a setting of Redis; \(counterpart.advice)"
         }

@@ -110,7 +110,7 @@ struct SettingsReader {
             problems += setting.read(value.text, &settings).map { "\(value.origin): \($0)" }
         }
         settings.repairsKeys = sources.wantsKeyRepair
-        if settings.dataDirectory.isEmpty {
+        if sources.values["data-dir"]?.text.isEmpty ?? true {
             problems.append("no data directory is set; use --data-dir DIRECTORY")
         }
         if settings.resp.totalHeldInputLimit < settings.resp.heldInputLimit {

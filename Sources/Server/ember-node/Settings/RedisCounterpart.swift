@@ -49,7 +49,6 @@ enum RedisCounterpart: Hashable {
         (["maxclients"], .setting("max-clients")),
         (["client-query-buffer-limit"], .setting("client-buffer-limit")),
         (["repl-backlog-size"], .setting("replication-backlog-size")),
-        (["protected-mode"], .setting("insecure-bind")),
         (["loglevel"], .setting("log-level")),
         (["slowlog-log-slower-than"], .setting("slowlog-log-slower-than-us")),
         (["latency-monitor-threshold"], .setting("latency-monitor-threshold-ms")),
@@ -84,6 +83,7 @@ enum RedisCounterpart: Hashable {
             ["requirepass", "aclfile", "user", "rename-command"],
             .feature("the cluster's users and their ACL rules", page: "acl.md")
         ),
+        (["protected-mode"], .feature("tokens and TLS on a network", page: "security.md")),
         (["sentinel"], .feature("the built-in Sentinel port", page: "sentinel.md")),
         (
             ["daemonize", "supervised", "pidfile", "logfile"],

@@ -156,7 +156,8 @@ struct ClusterFile {
         } catch let failure as CommandError {
             throw error(
                 at: location, failure.message,
-                hint: "relative paths are resolved from the directory of the YAML file")
+                hint: ShellPath.problem(with: name)
+                    ?? "relative paths are resolved from the directory of the YAML file")
         }
     }
 }

@@ -5,13 +5,16 @@ import HostSystem
 enum LocalFile {
     /// The error of the system call that has just failed.
     static func error(_ verb: String, _ path: String) -> CommandError {
-        CommandError("cannot \(verb) \(path): \(String(cString: strerror(errno)))", status: .usage)
+        let reason = String(cString: strerror(errno))
+        return CommandError(
+            "cannot \(verb) \(path): \(reason)", hint: ShellPath.problem(with: path), status: .usage
+        )
     }
 
     /// The text of a file. The path `-` is standard input. A failure is a usage error.
     static func read(_ path: String, byteLimit: Int = TextFile.defaultByteLimit) throws -> String {
         do { return try TextFile.read(argument: path, byteLimit: byteLimit) } catch {
-            throw CommandError(error.description, status: .usage)
+            throw CommandError("\(error)", hint: ShellPath.problem(with: path), status: .usage)
         }
     }
 
@@ -67,7 +70,10 @@ enum LocalFile {
 
     /// The path from the root. Symbolic links stay, because rotating a secret may change them.
     static func absolute(_ path: String) -> String {
-        guard !path.hasPrefix("/"), let folder = getcwd(nil, 0) else { return path }
+        // A path such as `~/ca.crt` stays as it is, so that its error can name the cause.
+        guard !path.hasPrefix("/"), ShellPath.problem(with: path) == nil,
+            let folder = getcwd(nil, 0)
+        else { return path }
         defer { free(folder) }
         return String(cString: folder) + "/" + path
     }
