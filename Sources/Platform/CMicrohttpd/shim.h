@@ -44,6 +44,13 @@ static inline void *ember_mhd_socket_context(struct MHD_Connection *connection) 
     return info ? info->socket_context : NULL;
 }
 
+/// The bytes of the request line and the header, with the empty line that ends them.
+static inline size_t ember_mhd_header_size(struct MHD_Connection *connection) {
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+    return info ? info->header_size : 0;
+}
+
 /// 1 if the connection is suspended.
 static inline int ember_mhd_is_suspended(struct MHD_Connection *connection) {
     const union MHD_ConnectionInfo *info =
@@ -97,6 +104,25 @@ static inline size_t ember_mhd_keep_escapes(
 static inline struct MHD_OptionItem ember_mhd_raw_target_option(void) {
     struct MHD_OptionItem item = {
         MHD_OPTION_UNESCAPE_CALLBACK, (intptr_t)&ember_mhd_keep_escapes, NULL};
+    return item;
+}
+
+static inline void *ember_mhd_hide_cookies(
+    void *context, const char *target, struct MHD_Connection *connection) {
+    (void)context;
+    (void)target;
+    MHD_set_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_COOKIE, "");
+    // Version 1.0 takes the last record for a part of its buffer if it is a header field.
+    MHD_set_connection_value(connection, MHD_COOKIE_KIND, "", "");
+    return NULL;
+}
+
+/// The option that keeps libmicrohttpd from parsing cookies, which would cost a copy of them and
+/// a record for each. It parses only the first field `Cookie`, so an empty one is put in front
+/// when the request line has arrived.
+static inline struct MHD_OptionItem ember_mhd_unparsed_cookies_option(void) {
+    struct MHD_OptionItem item = {
+        MHD_OPTION_URI_LOG_CALLBACK, (intptr_t)&ember_mhd_hide_cookies, NULL};
     return item;
 }
 
