@@ -124,7 +124,7 @@ let platform: [Target] = [
     Layer.platform.target(
         "HTTPServer", ["EmberCluster", "HostSystem", "TransportSecurity", "CMicrohttpd"]),
     Layer.platform.target("CurlClient", ["EmberCluster", "HostSystem", "CCurl"]),
-    Layer.platform.target("JSONCoding", ["HostSystem", "CJansson", "CSodium"]),
+    Layer.platform.target("JSONCoding", ["EmberCluster", "HostSystem", "CJansson", "CSodium"]),
 
     Layer.platform.tests("HostSystemTests", ["EmberCluster", "HostSystem", nioCore, nioPosix]),
     Layer.platform.tests("BusSecurityTests", ["BusSecurity"]),

@@ -74,7 +74,7 @@ enum ImportRules {
             "Synchronization",
         ],
         "CurlClient": ["EmberCluster", "HostSystem", "CCurl", "Glibc", "Synchronization"],
-        "JSONCoding": ["HostSystem", "CJansson", "CSodium", "Glibc"],
+        "JSONCoding": ["EmberCluster", "HostSystem", "CJansson", "CSodium", "Glibc"],
         // Clients use the documents too, so these know neither a server nor a coder.
         "APIDocuments": ["EmberCluster", "HostSystem"],
 

@@ -15,7 +15,7 @@ extension ClusterError: CustomStringConvertible {
             slot \(slot) was just removed from shard \(shard), which may still be serving it; try \
             again shortly
             """
-        case .blocked(let blockers): blockers.map(\.message).joined(separator: "; ")
+        case .blocked(let blockers): blockers.abridged(\.message).joined(separator: "; ")
         // Both revisions are 0 only when `If-Match: *` was sent for an object that does not exist.
         case .preconditionFailed(expected: 0, actual: 0):
             "the resource does not exist; to create it, omit the header If-Match: *"

@@ -29,19 +29,4 @@ extension StringProtocol {
                 : "\\x" + UInt8(scalar.value).hexadecimal
         }.joined()
     }
-
-    /// Input as an error message quotes it: escaped, and cut with `...` after `limit` code points.
-    /// Characters are not counted, because one character can be of any length.
-    package func excerpt(limit: Int = ErrorLimits.excerptLength) -> String {
-        let kept = String(String.UnicodeScalarView(unicodeScalars.prefix(limit)))
-        return kept.escapingControls + (kept.utf8.count < utf8.count ? "..." : "")
-    }
-}
-
-/// An error must not grow with the input that causes it.
-package enum ErrorLimits {
-    /// The most entries in a list of errors. More would not fit on a screen.
-    package static let listLength = 20
-    /// The most code points of quoted input. Every valid name is shorter.
-    package static let excerptLength = 128
 }

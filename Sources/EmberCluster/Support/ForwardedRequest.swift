@@ -5,7 +5,7 @@
 package struct ForwardedRequest: Hashable, Sendable {
     /// The maximum number of parameters or header fields in one message.
     package static let fieldLimit = 32
-    /// The maximum size in bytes of one name or value. The HTTP server takes no longer header.
+    /// The maximum size in bytes of one name or value.
     package static let textByteLimit = 16 << 10
 
     /// The intended receiver. It is named because another node may use its address by now.

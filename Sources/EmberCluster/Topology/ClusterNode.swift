@@ -45,6 +45,15 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// The longest zone label; a DNS label has 63 bytes too.
     public static let zoneByteLimit = 63
 
+    /// The rule of ``isLabel(_:)``, for messages.
+    package static let labelRule = "up to \(zoneByteLimit) visible ASCII characters"
+
+    /// Whether the text may be a new zone or host label. The log checks only the length, because it
+    /// has to replay labels that earlier releases accepted.
+    package static func isLabel(_ text: String) -> Bool {
+        text.utf8.count <= zoneByteLimit && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+    }
+
     /// Creates a record as it is, for example from a snapshot. For a new node, use
     /// ``primary(_:at:)``.
     public init(

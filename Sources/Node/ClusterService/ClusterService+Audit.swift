@@ -47,10 +47,11 @@ extension ClusterService {
     func record(
         _ kind: AuditRecord.Kind, of caller: Caller, _ summary: ChangeSummary, at time: Int64? = nil
     ) -> AuditRecord {
-        AuditRecord(
-            kind, at: time ?? wallMilliseconds(), on: view.selfID, user: caller.principal.name,
-            address: caller.address, action: caller.action, reason: caller.reason ?? "",
-            subject: summary.subject,
-            detail: [summary.name, summary.detail].filter { !$0.isEmpty }.joined(separator: " "))
+        let detail = [summary.name, summary.detail].filter { !$0.isEmpty }.joined(separator: " ")
+        return AuditRecord(
+            kind, at: time ?? wallMilliseconds(), on: view.selfID,
+            user: caller.principal.name.escapingControls, address: caller.address,
+            action: caller.action.escapingControls, reason: caller.reason?.escapingControls ?? "",
+            subject: summary.subject.escapingControls, detail: detail.escapingControls)
     }
 }

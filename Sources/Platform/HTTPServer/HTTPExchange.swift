@@ -1,5 +1,6 @@
 internal import CMicrohttpd
 internal import EmberCluster
+internal import Glibc
 internal import HostSystem
 internal import Synchronization
 internal import TransportSecurity
@@ -20,6 +21,8 @@ final class HTTPExchange {
     private let connection: OpaquePointer
     /// The connection of this request. The object lives as long as the connection.
     private let httpConnection: HTTPConnection?
+    /// The first byte of the request in libmicrohttpd's buffer.
+    private let start: UnsafePointer<CChar>
     private let method: HTTPMethod
     private let path: String
     private let header: HeaderDigest
@@ -29,6 +32,7 @@ final class HTTPExchange {
     private let startedAt: Instant?
 
     private var refusal: HTTPRefusal?
+    private var hasExcessiveHeader = false
     private var identity: (any Sendable)?
     private var revocation: HTTPRevocation?
     private var body: [UInt8] = []
@@ -48,6 +52,7 @@ final class HTTPExchange {
         self.httpConnection = ember_mhd_socket_context(connection).map {
             Unmanaged<HTTPConnection>.fromOpaque($0).takeUnretainedValue()
         }
+        self.start = method
         self.startedAt = server.observer.served.map { _ in NodeClock.now() }
         self.method = HTTPMethod(rawValue: String(cString: method))
         self.path = Self.originForm(String(cString: target))
@@ -73,6 +78,14 @@ final class HTTPExchange {
         httpConnection?.headerArrived()
         httpConnection?.tls?.noteProgress()
         let framing = header.framing
+        let usage = HeaderUsage(connection, from: start)
+        if usage.isExcessive {
+            hasExcessiveHeader = true
+            guard case .length(...Self.discardLimit) = framing, !header.expectsContinue,
+                !usage.isNearCapacity
+            else { return refuseHeader() }
+            return .YES
+        }
         let denial = admit()
         refusal = denial ?? refusal(of: framing)
         if lacksCertificate { refusal = .certificateRequired }
@@ -148,19 +161,33 @@ final class HTTPExchange {
             return .ambiguousLength
         case (.none, _), (.length(0), _), (_, .discarded):
             return nil
-        case (_, .none):
+        case (.chunked, _):
+            // The body may turn out empty, which is the same as none. Its first byte decides.
+            return nil
+        case (.length, _):
+            let isTooLong = framing.isLonger(than: bodyLimit)
+            return refusalOfContent ?? (isTooLong ? .payloadTooLarge(limit: bodyLimit) : nil)
+        }
+    }
+
+    /// Why the endpoint does not take a body of the request's type; nil if it does.
+    private var refusalOfContent: HTTPRefusal? {
+        switch match.endpoint.body {
+        case .discarded:
+            break
+        case .none:
             return .bodyNotAllowed
-        case (.length, .json), (.chunked, .json):
+        case .json:
             guard let type = header.contentType, Self.isJSON(type) else {
                 return .unsupportedMediaType(received: header.contentType)
             }
-        case (.length, .bytes), (.chunked, .bytes):
+        case .bytes:
             let expected = "application/octet-stream"
             guard header.contentType?.isEqualIgnoringASCIICase(to: expected) == true else {
                 return .unsupportedMediaType(received: header.contentType, expected: expected)
             }
         }
-        return framing.isLonger(than: bodyLimit) ? .payloadTooLarge(limit: bodyLimit) : nil
+        return nil
     }
 
     /// `application/json` and, for PATCH, `application/merge-patch+json`; parameters are ignored,
@@ -172,9 +199,10 @@ final class HTTPExchange {
     }
 
     private func receive(_ bytes: UnsafeRawBufferPointer) -> MHD_Result {
+        if refusal == nil, bodyCount == 0, header.framing == .chunked { refusal = refusalOfContent }
         bodyCount += bytes.count
         httpConnection?.tls?.noteProgress()
-        let isDiscarded = match.endpoint.body.isDiscarded
+        let isDiscarded = hasExcessiveHeader || match.endpoint.body.isDiscarded
         if refusal == nil, !isDiscarded, bodyCount > bodyLimit {
             refusal = .payloadTooLarge(limit: bodyLimit)
             body = []
@@ -200,6 +228,11 @@ final class HTTPExchange {
 
     private func finish() -> MHD_Result {
         httpConnection?.requestArrived()
+        // Trailer fields follow a chunked body.
+        if header.framing == .chunked {
+            hasExcessiveHeader = HeaderUsage(connection, from: start).isExcessive
+        }
+        if hasExcessiveHeader { return refuseHeader() }
         if refusal == nil, server.isClosing.load(ordering: .sequentiallyConsistent) {
             refusal = .shuttingDown(isRead: method.isRead, wasStarted: false)
         }
@@ -271,6 +304,20 @@ final class HTTPExchange {
     }
 
     // MARK: The reply
+
+    /// Writes the refusal to the socket and closes the connection, because libmicrohttpd may have
+    /// no memory left for a reply. All earlier replies are with the kernel by now.
+    private func refuseHeader() -> MHD_Result {
+        let reply = HeaderLimits.refusal(requestID, hasBody: method != .head)
+        status = 431
+        if let tls = httpConnection?.tls {
+            tls.sendLast(reply)
+        } else {
+            _ = Glibc.send(
+                ember_mhd_descriptor(connection), reply, reply.count, Int32(MSG_NOSIGNAL))
+        }
+        return .NO
+    }
 
     private func send(_ full: HTTPResponse) -> MHD_Result {
         var response = full

@@ -13,7 +13,7 @@ package struct HTTPServerConfiguration: Sendable {
     package var threads = 2
     /// Maximum number of open connections, for all threads together. At the limit, the connection
     /// that has been idle for longest is closed. Lower: clients that poll must reconnect often.
-    /// Higher: each connection costs `connectionMemory` and a descriptor.
+    /// Higher: each connection costs `HeaderLimits.connectionMemory` and a descriptor.
     package var connectionLimit = 1024
     /// The same limit for one client address; 0 means no separate limit. Lower: clients behind the
     /// same proxy close each other's connections. Higher: one faulty client can use up all
@@ -29,9 +29,6 @@ package struct HTTPServerConfiguration: Sendable {
     /// Seconds without a byte, in either direction, until a connection is closed; suspended ones do
     /// not count. Lower: keep-alive pollers reconnect. Higher: dead peers hold their connections.
     package var idleTimeout = 60
-    /// Bytes of memory per connection; a request's header and query must fit into it, longer ones
-    /// get 431 or 414. Lower: long header fields are refused. Higher: memory for each connection.
-    package var connectionMemory = 16 * 1024
     /// Longest request body in bytes, where the endpoint sets no other limit. jansson's tree of a
     /// hostile document takes some 70 times its length for a moment.
     package var bodyLimit = 256 * 1024
@@ -77,10 +74,6 @@ package struct HTTPServerConfiguration: Sendable {
             (
                 (1...86_400).contains(requestTimeout),
                 "the HTTP request timeout must be 1 s to 1 day"
-            ),
-            (
-                (2048...1 << 20).contains(connectionMemory),
-                "the memory per HTTP connection must be 2 KiB to 1 MiB"
             ),
             ((0...1 << 26).contains(bodyLimit), "the HTTP body limit must be at most 64 MiB"),
             (heartbeatInterval >= .seconds(1), "heartbeats must be at least 1 s apart"),

@@ -109,14 +109,17 @@ struct HeaderDigest {
 
 // Reads of a connection, valid while its request is served.
 extension OpaquePointer {
+    /// Without cookies, which are meant for proxies and can be large.
     var headers: HTTPRequest.Headers {
         var headers = HTTPRequest.Headers()
         withUnsafeMutablePointer(to: &headers) { collected in
             _ = MHD_get_connection_values_n(
                 self, .HEADER_KIND,
                 { context, _, name, nameSize, value, valueSize in
+                    let name = text(name, nameSize)
+                    if name.isEqualIgnoringASCIICase(to: "Cookie") { return .YES }
                     context!.assumingMemoryBound(to: HTTPRequest.Headers.self).pointee
-                        .append(text(name, nameSize), text(value, valueSize))
+                        .append(name, text(value, valueSize))
                     return .YES
                 }, collected)
         }

@@ -134,7 +134,7 @@ final class HTTPServerCore: Sendable {
         let close: @Sendable () -> Void = { [listener] in listener.disconnect(connection) }
         connection.tls = try? TLSSession(
             adopting: session, on: connection.descriptor, of: connection.client.hostDescription,
-            context, bufferByteCount: configuration.connectionMemory, close: close)
+            context, bufferByteCount: HeaderLimits.connectionMemory, close: close)
         if connection.tls == nil { close() }
     }
 }
@@ -183,6 +183,7 @@ struct MHDDaemon: @unchecked Sendable {
             // The logger first: it then hears complaints about the others.
             ember_mhd_log_option(log),
             ember_mhd_raw_target_option(),
+            ember_mhd_unparsed_cookies_option(),
             ember_mhd_completed_option(handleCompletion, context),
             ember_mhd_connection_option(handleConnection, context),
             // No limit here, because the listener has one. In libmicrohttpd 0.9.75 a thread that
@@ -190,7 +191,7 @@ struct MHDDaemon: @unchecked Sendable {
             // connection.
             item(.CONNECTION_LIMIT, Int(Int32.max)),
             item(.CONNECTION_TIMEOUT, settings.idleTimeout),
-            item(.CONNECTION_MEMORY_LIMIT, settings.connectionMemory),
+            item(.CONNECTION_MEMORY_LIMIT, HeaderLimits.connectionMemory),
             // Refuses, among other things, HTTP/1.1 without a Host.
             item(.STRICT_FOR_CLIENT, 1),
         ]

@@ -1,4 +1,5 @@
 internal import CJansson
+internal import EmberCluster
 
 /// One step from a JSON value to a value inside it.
 enum JSONStep {
@@ -29,7 +30,8 @@ enum JSONStep {
         }
     }
 
-    private static func escaped(_ name: String) -> String {
+    private static func escaped(_ whole: String) -> String {
+        let name = whole.shortened(to: ErrorLimits.excerptLength)
         guard name.utf8.contains(where: { $0 == UInt8(ascii: "~") || $0 == UInt8(ascii: "/") })
         else { return name }
         return name.reduce(into: "") { token, character in
@@ -95,11 +97,15 @@ package struct JSONIssue: Hashable, Sendable {
 
 /// Why a document could not be read: at least one issue, outer fields first.
 package struct JSONReadError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The first issues, at most `ErrorLimits.listLength`.
     package var issues: [JSONIssue]
+    /// The number of further issues that were found.
+    package var omittedCount = 0
 
-    init(_ issues: [JSONIssue]) {
+    init(_ issues: [JSONIssue], omittedCount: Int = 0) {
         precondition(!issues.isEmpty, "a read error without an issue")
-        self.issues = issues
+        self.issues = Array(issues.prefix(ErrorLimits.listLength))
+        self.omittedCount = omittedCount + issues.count - self.issues.count
     }
 
     init(_ issue: JSONIssue) {
@@ -112,7 +118,7 @@ package struct JSONReadError: Error, Hashable, Sendable, CustomStringConvertible
             if !text.isEmpty { text += text.last == "." || text.last == "?" ? " " : "; " }
             text += "\(issue.pointer.isEmpty ? "document" : issue.pointer): \(issue.message)"
         }
-        return text
+        return omittedCount > 0 ? text + " Further errors, not listed: \(omittedCount)." : text
     }
 }
 

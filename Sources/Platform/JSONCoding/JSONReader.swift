@@ -1,4 +1,5 @@
 internal import CJansson
+internal import EmberCluster
 
 /// Reads JSON into Swift values: `Decodable` over a jansson tree, strict about what it does not
 /// know.
@@ -128,12 +129,20 @@ final class JSONReaderNode: Decoder {
         unclaimed = (unclaimed ?? JSONScalar.keys(of: json)).filter { !isDeclared($0) }
     }
 
-    private var unknownFields: [JSONIssue] {
-        guard policy == .refused else { return [] }
+    /// Issues for the first unknown fields, and the number of the others.
+    private struct UnknownFields {
+        var issues: [JSONIssue] = []
+        var omittedCount = 0
+    }
+
+    private func collect(into found: inout UnknownFields) {
+        guard policy == .refused else { return }
         let isObject = json.pointee.type == JSON_OBJECT
         let names = unclaimed ?? (isObject ? JSONScalar.keys(of: json) : [])
-        let own = names.map { JSONIssue.unknown($0, in: pointer) }
-        return own + nested.flatMap(\.unknownFields)
+        let listed = names.prefix(ErrorLimits.listLength - found.issues.count)
+        found.issues += listed.map { JSONIssue.unknown($0, in: pointer) }
+        found.omittedCount += names.count - listed.count
+        for child in nested { child.collect(into: &found) }
     }
 
     // MARK: Values
@@ -149,21 +158,26 @@ final class JSONReaderNode: Decoder {
         }
         let node = JSONReaderNode(
             json: json, parent: parent, step: step, parent?.policy ?? policy)
+        var unknown = UnknownFields()
         let value: T
         do {
             value = try T(from: node)
         } catch {
             // A misspelt field is the likely reason for a missing one: name both. But the keys of
             // an object that stands in the place of an array are no fields, and may be values.
-            let misspelt = node.unclaimed == nil ? [] : node.unknownFields
+            if node.unclaimed != nil { node.collect(into: &unknown) }
+            let cause = JSONReadError(describing: error, as: type, at: node)
             throw JSONReadError(
-                misspelt + JSONReadError(describing: error, as: type, at: node).issues)
+                unknown.issues + cause.issues,
+                omittedCount: unknown.omittedCount + cause.omittedCount)
         }
         if node.unclaimed == nil, json.pointee.type != JSON_OBJECT {
             throw JSONReadError.wrongType(json, expected: "an object", at: node.pointer)
         }
-        let unknown = node.unknownFields
-        guard unknown.isEmpty else { throw JSONReadError(unknown) }
+        node.collect(into: &unknown)
+        guard unknown.issues.isEmpty else {
+            throw JSONReadError(unknown.issues, omittedCount: unknown.omittedCount)
+        }
         return value
     }
 
@@ -225,9 +239,10 @@ extension JSONIssue {
                 pointer: pointer, code: .unknownField,
                 message: "Unknown field. Its name is not shown, because it could contain a secret.")
         }
+        let shown = name.excerpt()
         return JSONIssue(
-            pointer: pointer + "/" + name, code: .unknownField,
-            message: "Unknown field \"\(name)\".")
+            pointer: pointer + "/" + shown, code: .unknownField,
+            message: "Unknown field \"\(shown)\".")
     }
 
     static func missing(_ name: String, at pointer: String) -> JSONIssue {

@@ -43,6 +43,8 @@ package final class TLSSession {
     private let identity: Identity
     private let peer: Peer
     private var inputLimit: Int
+    /// What the server may read on top of `inputLimit`, once the handshake is over.
+    private var bufferByteCount = 0
     /// Bytes since the last result.
     private var inputCount = 0
     private var socket: Int32 = -1
@@ -111,7 +113,8 @@ package final class TLSSession {
             OpaquePointer(session), with: .client(address: client, close: close), context,
             admitsAnonymous: true)
         self.socket = socket
-        inputLimit = Self.clientInputLimit + bufferByteCount
+        inputLimit = Self.clientInputLimit
+        self.bufferByteCount = bufferByteCount
         // GnuTLS writes to the socket by itself, and finds it in the second pointer.
         gnutls_transport_set_ptr2(
             handle, Unmanaged.passUnretained(self).toOpaque(),
@@ -134,6 +137,18 @@ package final class TLSSession {
     package func noteProgress() {
         inputCount = 0
         inputLimit = max(inputLimit, Self.clientInputLimit)
+    }
+
+    /// Sends a short message before the connection is closed, if the socket takes it at once.
+    package func sendLast(_ bytes: [UInt8]) {
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes {
+                gnutls_record_send(handle, $0.baseAddress, $0.count)
+            }
+            guard count > 0 else { return }
+            rest = rest.dropFirst(count)
+        }
     }
 
     /// The connection is over.
@@ -165,7 +180,9 @@ package final class TLSSession {
     /// The error for so many more bytes without a result; nil if they are within the limit.
     func excess(adding count: Int) -> TLSError? {
         guard inputCount + count > inputLimit else { return nil }
-        return TLSError("a TLS message exceeds \(inputLimit) bytes")
+        let limit = inputLimit + (ember_tls_is_established(handle) ? bufferByteCount : 0)
+        guard inputCount + count > limit else { return nil }
+        return TLSError("a TLS message exceeds \(limit) bytes")
     }
 
     private func receive(_ bytes: UnsafeMutableRawPointer?, _ capacity: Int) -> Int {

@@ -97,6 +97,16 @@ private final class ObservingApplication: HTTPApplication {
         }
     }
 
+    @Test func `32 KiB of cookies pass, and more are refused with a reply`() async throws {
+        try await withServer(ca.nodeSettings()) { server, _ in
+            let cookie = { ["-H", "Cookie: a=" + String(repeating: "x", count: $0)] }
+            let body = ["--json", String(repeating: "1", count: 100_000)]
+            #expect(try get(server, "/count", cookie(32 << 10) + body) == "100000")
+            let refusal = try get(server, "/livez", cookie(40 << 10))
+            #expect(refusal?.contains("exceed the limit of 36864 bytes") == true)
+        }
+    }
+
     @Test(arguments: [["--tlsv1.3"], ["--tls-max", "1.2"]])
     func `only a valid certificate names a client, and probes need none`(
         version: [String]

@@ -382,15 +382,6 @@ private func withServer(
         #expect(records.all[0].clientAddress.hostDescription == "127.0.0.1")
     }
 
-    @Test func `a header beyond the connection's memory is refused`() async throws {
-        try await withServer { server in
-            let client = try HTTPClient(port: server.port)
-            let reply = try await client.get(
-                "/v1/ready", ["X-Long": String(repeating: "x", count: 17_000)])
-            #expect(reply.status == 431)
-        }
-    }
-
     @Test func `dual-stack listeners answer both families`() async throws {
         try await withServer({ $0.host = "::" }) { server in
             let new = try HTTPClient(port: server.port, isIPv6: true)

@@ -66,7 +66,8 @@ extension ControlHandlers {
         let id = try nodeID(in: request)
         let document = try request.json(NodeChangeDocument.self)
         let rule = try document.promotion_rule?.choice(\PromotionRule.name, at: "/promotion_rule")
-        var description = NodeDescription(promotion: rule, zone: document.zone)
+        let zone = try document.zone?.zone(at: "/zone")
+        var description = NodeDescription(promotion: rule, zone: zone)
         description.isLeaving = document.is_leaving
         let change = ChangeRequest.describeNode(id, description)
         return try service.change(change).replying { try node(id, localReading) }

@@ -7,11 +7,17 @@ import RDBFormat
 
 extension DryRunDocument {
     init(_ change: ChangePlan) {
+        let all =
+            change.blockers.flatMap(BlockerDocument.items)
+            + change.importBlockers.map(BlockerDocument.init)
+        let listed = all.abridged(keepingEach: \.code)
+        let omitted = all.count - listed.count
         self.init(
             steps: change.steps.flatMap { DryRunStepDocument.items(of: $0, zones: change.zones) },
-            blockers: change.blockers.flatMap(BlockerDocument.items)
-                + change.importBlockers.map(BlockerDocument.init),
-            warnings: change.warnings.map(\.message), based_on_revision: change.revision)
+            blockers: listed,
+            warnings: change.warnings.abridged(\.message)
+                + (omitted > 0 ? ["further blockers, not listed: \(omitted)"] : []),
+            based_on_revision: change.revision)
         matches = change.matches.map {
             KeyOperationResultDocument(
                 $0.found.result, slotsDone: $0.found.slots.count, of: $0.slotCount, in: $0.database)

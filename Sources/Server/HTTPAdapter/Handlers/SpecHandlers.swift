@@ -70,7 +70,7 @@ extension HTTPResponse {
 }
 
 extension SpecChangeDocument {
-    /// Sets the named fields in a spec, or in the defaults. The service checks counts and zones.
+    /// Sets the named fields in a spec, or in the defaults. The service checks the counts.
     fileprivate func edit() throws(Problem) -> ClusterService.SpecEdit {
         var assignments: [(inout ClusterSpec) -> Void] = []
         func set<Value>(_ field: WritableKeyPath<ClusterSpec, Value>, _ value: Value?) {
@@ -79,7 +79,10 @@ extension SpecChangeDocument {
         set(\.shardCount, shards)
         set(\.replicasPerShard, replicas_per_shard)
         set(\.failureDomain, try failure_domain?.choice(\.name, at: "/failure_domain"))
-        set(\.preferredZones, preferred_zones)
+        let zones = try preferred_zones?.map { name throws(Problem) in
+            try name.zone(at: "/preferred_zones")
+        }
+        set(\.preferredZones, zones)
         set(
             \.repairWait,
             try repair_wait_ms?.duration(in: ClusterSpec.repairWaitRange, at: "/repair_wait_ms")

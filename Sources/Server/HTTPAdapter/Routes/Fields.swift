@@ -12,6 +12,15 @@ extension String {
         return id
     }
 
+    /// The text itself, if it may be the name of a zone.
+    func zone(at location: String) throws(Problem) -> String {
+        guard ClusterNode.isLabel(self) else {
+            throw Problem(
+                fault: "a zone must be \(ClusterNode.labelRule), without spaces", at: location)
+        }
+        return self
+    }
+
     /// The case that has this text as its name.
     func choice<Value: CaseIterable>(
         _ name: KeyPath<Value, String>, at location: String

@@ -2,6 +2,7 @@
 // form as all other errors.
 
 import APIDocuments
+import EmberCluster
 package import HTTPServer
 
 /// The routes of the API: handlers throw problems.
@@ -50,9 +51,9 @@ extension Problem {
 
     private static func explain(_ refusal: HTTPRefusal) -> String {
         switch refusal {
-        case .notFound(let path): "The path \(path) was not found."
+        case .notFound(let path): "The path \(path.excerpt(limit: 300)) was not found."
         case .methodNotAllowed(let method, let allow):
-            "\(method) is not allowed for this path. Allowed methods: \(allow)."
+            "\(method.rawValue.excerpt()) is not allowed for this path. Allowed methods: \(allow)."
         case .ambiguousLength:
             """
             The body length is ambiguous. Use either one Content-Length header or chunked \
@@ -61,12 +62,12 @@ extension Problem {
         case .malformedTarget: "The URL contains invalid percent-encoding."
         case .foreignHost(let host):
             """
-            The host name \(host.prefix(300)) is not allowed. Use the node's IP address, \
+            The host name \(host.excerpt(limit: 300)) is not allowed. Use the node's IP address, \
             or add the name to --http-hosts.
             """
         case .foreignOrigin(let origin):
             """
-            Changes from the origin \(origin.prefix(300)) are not allowed. To allow them, \
+            Changes from the origin \(origin.excerpt(limit: 300)) are not allowed. To allow them, \
             add its host name to --http-hosts.
             """
         case .unauthenticated(hasToken: false):
@@ -84,7 +85,7 @@ extension Problem {
             "This node requires a client certificate, except for /livez, /readyz and /role/*."
         case .bodyNotAllowed: "This endpoint does not accept a request body."
         case .unsupportedMediaType(let received, let expected):
-            "The Content-Type must be \(expected), but it is \(received ?? "missing")."
+            "The Content-Type must be \(expected), but it is \(received?.excerpt() ?? "missing")."
         case .payloadTooLarge(let limit): "The request body exceeds the limit of \(limit) bytes."
         case .tooManyConnections: "This node has reached its HTTP connection limit. Retry shortly."
         case .tooManyWaiting:

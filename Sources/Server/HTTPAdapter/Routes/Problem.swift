@@ -78,18 +78,32 @@ extension Problem {
     }
 }
 
+extension FieldErrorDocument {
+    /// A pointer or a message may contain a name from the request.
+    fileprivate var shortened: Self {
+        var error = self
+        error.pointer = pointer?.shortened(to: 4 * ErrorLimits.excerptLength)
+        error.message = message.shortened(to: ProblemDocument.detailLimit)
+        return error
+    }
+}
+
 extension ProblemDocument {
+    /// In code points. It has room for a full list of errors, so it cuts only quoted input.
+    fileprivate static let detailLimit = 400 * ErrorLimits.listLength
+
     fileprivate init(_ problem: Problem, _ requestID: RequestID) {
         let summary = problem.code.summary
         self.init(
             type: problem.code.type, title: summary.title, status: summary.status,
-            detail: problem.detail,
+            detail: problem.detail.shortened(to: Self.detailLimit),
             instance: "urn:ember-cluster:request:" + requestID.description,
             code: problem.code.rawValue, retryable: problem.isRetryable,
             retry_after_ms: problem.retryAfter?.wholeMilliseconds, revision: problem.revision,
             leader_url: problem.leader,
-            errors: problem.fieldErrors.isEmpty ? nil : problem.fieldErrors,
-            blockers: problem.blockers.isEmpty ? nil : problem.blockers,
+            errors: problem.fieldErrors.isEmpty ? nil : problem.fieldErrors.map(\.shortened),
+            blockers: problem.blockers.isEmpty
+                ? nil : problem.blockers.abridged(keepingEach: \.code),
             operation: problem.operation)
     }
 }

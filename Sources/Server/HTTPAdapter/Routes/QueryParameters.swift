@@ -2,6 +2,7 @@
 // misspelt `dry_run` would otherwise make the change.
 
 internal import APIDocuments
+internal import EmberCluster
 package import HTTPServer
 internal import JSONCoding
 
@@ -82,7 +83,7 @@ extension HTTPRequest {
                 let known = allowed.isEmpty ? "none" : allowed.joined(separator: ", ")
                 fieldErrors.append(
                     FieldErrorDocument(
-                        parameter: item.name, code: "unknown_parameter",
+                        parameter: item.name.excerpt(), code: "unknown_parameter",
                         message: "is not a parameter of this endpoint; valid parameters: \(known)"))
             } else if !seen.insert(item.name).inserted {
                 fieldErrors.append(
@@ -92,9 +93,9 @@ extension HTTPRequest {
             }
         }
         guard fieldErrors.isEmpty else {
-            let detail = fieldErrors.map { "\($0.parameter ?? ""): \($0.message)" }
+            let detail = fieldErrors.abridged { "\($0.parameter ?? ""): \($0.message)" }
             var problem = Problem(.invalidArgument, detail.joined(separator: "; "))
-            problem.fieldErrors = fieldErrors
+            problem.fieldErrors = Array(fieldErrors.prefix(ErrorLimits.listLength))
             throw problem
         }
         return QueryParameters(queryItems)

@@ -30,7 +30,7 @@ struct LineLogHandler: LogHandler {
         let time = RFC3339.string(milliseconds: NodeClock.wallMilliseconds())
         switch queue.format {
         case .text:
-            var line = " \(event.level) \(event.message)"
+            var line = " \(event.level) \(event.message.description.escapingControls)"
             for (key, value) in pairs { line += " \(key)=\(Self.text(value))" }
             queue.append(line + "\n", after: time)
         case .json:
@@ -77,8 +77,7 @@ struct LineLogHandler: LogHandler {
             case "\n": result += "\\n"
             case "\r": result += "\\r"
             case "\t": result += "\\t"
-            case let control where control.value < 0x20:
-                result += "\\u" + UInt16(control.value).hexadecimal
+            case let other where other.isUnsafeToPrint: result += other.escapedForJSON
             default: result.unicodeScalars.append(scalar)
             }
         }

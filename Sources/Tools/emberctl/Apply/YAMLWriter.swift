@@ -1,3 +1,5 @@
+import EmberCluster
+
 /// Writes YAML that ``SchemaReader`` reads as the same values, byte for byte.
 enum YAMLWriter {
     /// The lines of an object. Members that the schema does not have are left out.
@@ -69,6 +71,6 @@ enum YAMLWriter {
     }
 
     private static func needsEscape(_ scalar: Unicode.Scalar) -> Bool {
-        StyledText.isUnsafe(scalar) || [0xFEFF, 0xFFFE, 0xFFFF].contains(scalar.value)
+        scalar.isUnsafeToPrint || [0xFEFF, 0xFFFE, 0xFFFF].contains(scalar.value)
     }
 }

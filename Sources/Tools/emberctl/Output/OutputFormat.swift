@@ -1,4 +1,5 @@
 import ArgumentParser
+import EmberCluster
 import HostSystem
 import JSONCoding
 
@@ -28,7 +29,7 @@ enum JSONText {
     /// The document on one line, for streams.
     static func line(_ document: some Encodable) throws -> String {
         String(decoding: try JSONWriter.write(document).array, as: UTF8.self)
-            .unicodeScalars.map(escaped).joined()
+            .unicodeScalars.map(\.escapedForJSON).joined()
     }
 
     /// Lays compact JSON out as `jq` does.
@@ -43,7 +44,7 @@ enum JSONText {
             if isInString {
                 isInString = isEscaped || scalar != "\""
                 isEscaped = !isEscaped && scalar == "\\"
-                text += escaped(scalar)
+                text += scalar.escapedForJSON
                 continue
             }
             let closes = scalar == "}" || scalar == "]"
@@ -57,11 +58,5 @@ enum JSONText {
             if scalar == "," { breakLine() }
         }
         return text
-    }
-
-    /// JSON allows some characters in strings that a terminal acts on.
-    private static func escaped(_ scalar: Unicode.Scalar) -> String {
-        guard StyledText.isUnsafe(scalar) else { return String(scalar) }
-        return "\\u" + Format.padded(String(scalar.value, radix: 16), to: 4, with: "0")
     }
 }

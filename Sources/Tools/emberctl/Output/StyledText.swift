@@ -1,3 +1,5 @@
+import EmberCluster
+
 /// The appearance of a piece of text, as its ANSI code.
 enum Style: Int, Sendable {
     case plain = 0
@@ -40,7 +42,7 @@ struct StyledText: ExpressibleByStringInterpolation, Hashable, Sendable {
     private var spans: [Span]
 
     init(_ text: String, _ style: Style = .plain) {
-        spans = [Span(text: Self.escaped(text), style: style)]
+        spans = [Span(text: text.escapingControls, style: style)]
     }
 
     init(stringLiteral text: String) {
@@ -97,27 +99,10 @@ struct StyledText: ExpressibleByStringInterpolation, Hashable, Sendable {
         }.joined()
     }
 
-    /// Whether a terminal would act on it: controls, line separators, and changes of direction.
-    static func isUnsafe(_ scalar: Unicode.Scalar) -> Bool {
-        switch scalar.value {
-        case ..<0x20, 0x7F...0x9F, 0x61C, 0x200E, 0x200F, 0x2028...0x202E, 0x2066...0x2069: true
-        default: false
-        }
-    }
-
-    /// The same escapes for a whole file, whose tabs and line ends stay.
+    /// Escapes the control characters of a whole file, whose tabs and line ends stay.
     static func escaped(code: String) -> String {
-        code.map { ["\t", "\n", "\r\n"].contains($0) ? String($0) : escaped(String($0)) }.joined()
-    }
-
-    private static func escaped(_ text: String) -> String {
-        guard text.unicodeScalars.contains(where: isUnsafe) else { return text }
-        return text.unicodeScalars.map { scalar in
-            guard isUnsafe(scalar) else { return String(scalar) }
-            let digits = String(scalar.value, radix: 16)
-            return scalar.value > 0xFF
-                ? "\\u{\(digits)}" : "\\x" + Format.padded(digits, to: 2, with: "0")
-        }.joined()
+        code.map { ["\t", "\n", "\r\n"].contains($0) ? String($0) : String($0).escapingControls }
+            .joined()
     }
 
     /// East Asian characters and emoji take two columns (Unicode Standard Annex 11).
