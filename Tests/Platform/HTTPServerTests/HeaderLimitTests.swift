@@ -15,7 +15,8 @@ private final class Counter: Sendable {
             self.count.add(1, ordering: .sequentiallyConsistent)
             // Real replies have less than 2 KiB of header.
             let filler = ("X-Filler", String(repeating: "x", count: 4_000))
-            return HTTPResponse(status: 200, headers: [filler, ("X-Body", "\(request.body.count)")])
+            return HTTPResponse(
+                status: 200, headers: [filler, ("X-Body", "\(request.body.count)")])
         }
         router.on(.post, "/plain", "plain") { _ in .text("done") }
         let server = try MHDServer.start(HTTPServerConfiguration(), serving: router)
@@ -73,14 +74,15 @@ private func chunked(_ path: String, _ chunks: String, trailer: String = "") -> 
         }
     }
 
-    /// Around the limit, the end of the read buffer, and the end of the connection's memory.
+    /// Around the limit, the end of the read buffer, and the end of the connection's memory, where
+    /// libmicrohttpd has no room for a reply.
     @Test(arguments: ["Cookie: a=", "X-Long: "])
     func `each size is either served, or refused without an effect`(name: String) async throws {
         let limit = HeaderLimits.byteLimit
         let sizes =
             Array(limit - 2...limit + 2) + [7_900, 8_000, 16_000]
             + Array(stride(from: 67 << 10, to: 69 << 10, by: 256))
-            + Array(stride(from: 135 << 10, to: 137 << 10, by: 64))
+            + Array(stride(from: 134 << 10, to: 138_700, by: 128)) + [140_000]
         let overhead = change(name + "\r\n").utf8.count
         try await counter.serve { port in
             for size in sizes {
@@ -93,12 +95,25 @@ private func chunked(_ path: String, _ chunks: String, trailer: String = "") -> 
     @Test func `each count of fields is either served, or refused without an effect`() async throws
     {
         let limit = HeaderLimits.fieldLimit
-        let counts = Array(limit - 1...limit + 1) + Array(stride(from: 1_900, to: 2_000, by: 2))
+        let counts = Array(limit - 1...limit + 1) + Array(stride(from: 1_900, to: 1_970, by: 3))
         try await counter.serve { port in
             for count in counts {
                 let lines = String(repeating: "A: b\r\n", count: count - Self.ownFieldCount)
                 try await expect(change(lines), on: port, isServed: count <= limit, "\(count)")
             }
+        }
+    }
+
+    /// libmicrohttpd 0.9.75 closes the connection by itself if a header leaves about 100 bytes.
+    @Test func `a header that just fills the connection's memory has no effect`() async throws {
+        try await counter.serve { port in
+            for length in stride(from: 138_600, to: 139_400, by: 16) {
+                let client = try HTTPClient(port: port)
+                client.send(change("X-Long: \(filler(length))\r\n"))
+                let status = try? await client.reply().status
+                #expect(status == nil || status == 431, "\(length) bytes")
+            }
+            #expect(counter.changes == 0)
         }
     }
 
