@@ -20,6 +20,21 @@ package struct RecoveredAppendOnlyLog<Storage: Disk> {
 
 extension RecoveredAppendOnlyLog: Sendable where Storage: Sendable {}
 
+/// Counts the bytes of a recovery.
+package struct AppendOnlyLogProgress {
+    /// Gets the size of the log at the start, and later that of each part that is read again.
+    let willRead: (Int) -> Void
+    /// Gets the size of each piece that was read.
+    let didRead: (Int) -> Void
+
+    package init(
+        willRead: @escaping (Int) -> Void = { _ in }, didRead: @escaping (Int) -> Void = { _ in }
+    ) {
+        self.willRead = willRead
+        self.didRead = didRead
+    }
+}
+
 extension AppendOnlyLog {
     /// Reads the log of a former process, and repairs what a crash has left at its end.
     ///
@@ -28,22 +43,19 @@ extension AppendOnlyLog {
     ///
     /// - Parameters:
     ///   - acceptsLoss: Whether the operator wants the node to go on with what is left.
-    ///   - take: Gets the records that make up the store, in order.
-    ///   - endFile: Called behind the last record of each file. What `take` has put off is done
-    ///     here, so that an error names the right file.
-    ///   - didRead: Gets the size of each piece that is read, in each of up to three passes.
+    ///   - sink: Gets the records that make up the store. After an error, what it has is void.
     /// - Throws: ``AppendOnlyLogError``, also for damage that is not repaired.
     package static func recover(
         on disk: Storage, settings: AppendOnlyLogSettings = AppendOnlyLogSettings(),
-        acceptsLoss: Bool = false,
-        _ take: (StoreJournal.Kind, UnsafeRawBufferPointer) throws(LinkEnd) -> Void,
-        endFile: () throws(LinkEnd) -> Void = {}, didRead: (Int) -> Void = { _ in }
+        acceptsLoss: Bool = false, into sink: AppendOnlyLogSink,
+        progress: AppendOnlyLogProgress = AppendOnlyLogProgress()
     ) throws(AppendOnlyLogError) -> RecoveredAppendOnlyLog<Storage> {
-        let scan = try AppendOnlyLogScan(disk, knowing: settings.versions, didRead: didRead)
+        var replay = AppendOnlyLogReplay(into: sink)
+        let scan = try AppendOnlyLogScan(disk, knowing: settings.versions, &replay, progress)
         if let damage = scan.damage, !acceptsLoss, !scan.hasPeers { throw damage }
         let id = scan.damage == nil ? nil : try setAsideID(for: scan, on: disk)
-        try repair(scan, settingAside: id, on: disk, didRead)
-        try replay(scan, on: disk, take, endFile, didRead)
+        try repair(scan, settingAside: id, on: disk, progress)
+        try replay.finish(scan, on: disk, progress)
         let hasCheckpoint = try id == nil ? ensureCheckpoint(for: scan, on: disk) : true
         let setAside = try hasFiles(of: id, on: disk) ? id : nil
         return RecoveredAppendOnlyLog(
@@ -96,7 +108,7 @@ extension AppendOnlyLog {
     /// Each step leaves a log that the next process reads in the same way.
     private static func repair(
         _ scan: AppendOnlyLogScan, settingAside id: SetAsideID?, on disk: Storage,
-        _ didRead: (Int) -> Void
+        _ progress: AppendOnlyLogProgress
     ) throws(AppendOnlyLogError) {
         for name in scan.surplus.reversed() { try remove(name, settingAside: id, on: disk) }
         try onDisk { () throws(DiskError) in
@@ -113,7 +125,7 @@ extension AppendOnlyLog {
                 }
                 try disk.truncate(last.name, to: last.byteCount)
             }
-            try writeUnflushedAgain(scan, on: disk, didRead)
+            try writeUnflushedAgain(scan, on: disk, progress)
             // A killed process may have left bytes that only the kernel has.
             for segment in scan.segments { try disk.flush(segment.name) }
             if !scan.segments.isEmpty { try disk.flushDirectory() }
@@ -123,15 +135,18 @@ extension AppendOnlyLog {
     /// After a failed flush, Linux keeps pages that look written, and later flushes pass over them.
     /// The next power cut would leave a hole among records that count as flushed.
     private static func writeUnflushedAgain(
-        _ scan: AppendOnlyLogScan, on disk: Storage, _ didRead: (Int) -> Void
+        _ scan: AppendOnlyLogScan, on disk: Storage, _ progress: AppendOnlyLogProgress
     ) throws(DiskError) {
         guard let mark = scan.firstUnflushed, mark.number < scan.nextNumber else { return }
         let portion = 1 << 20
-        for segment in scan.segments[scan.segment(of: mark)...] {
-            let start = segment.firstNumber < mark.number ? mark.offset : 0
+        let parts = scan.segments[scan.segment(of: mark)...].map {
+            (segment: $0, start: $0.firstNumber < mark.number ? mark.offset : 0)
+        }
+        progress.willRead(parts.reduce(0) { $0 + $1.segment.byteCount - $1.start })
+        for (segment, start) in parts {
             for offset in stride(from: start, to: segment.byteCount, by: portion) {
                 let bytes = try disk.read(segment.name, from: offset, count: portion)
-                didRead(bytes.count)
+                progress.didRead(bytes.count)
                 do throws(DiskError) {
                     try disk.write(bytes, to: segment.name, at: offset)
                 } catch {
@@ -140,47 +155,6 @@ extension AppendOnlyLog {
                     return
                 }
             }
-        }
-    }
-
-    private static func replay(
-        _ scan: AppendOnlyLogScan, on disk: Storage,
-        _ take: (StoreJournal.Kind, UnsafeRawBufferPointer) throws(LinkEnd) -> Void,
-        _ endFile: () throws(LinkEnd) -> Void, _ didRead: (Int) -> Void
-    ) throws(AppendOnlyLogError) {
-        let start = scan.bases.start
-        let first = scan.segment(of: start)
-        for index in scan.segments.indices[first...] {
-            var reader = try KeySegmentReader(scan.segments[index].name, on: disk)
-            if index == first { reader.go(to: start.offset) }
-            while !reader.isAtEnd {
-                let offset = reader.position
-                let name = reader.name
-                let isThere = try reader.next(isChecked: true) {
-                    record, payload throws(AppendOnlyLogError) in
-                    let kind = StoreJournal.Kind(rawValue: UInt8(truncatingIfNeeded: record.kind))!
-                    try restore(from: name, offset) { () throws(LinkEnd) in
-                        try take(kind, payload)
-                    }
-                }
-                guard isThere else {
-                    throw .damaged(
-                        file: name, offset: offset,
-                        why: "the file changed while it was being loaded")
-                }
-                didRead(reader.position - offset)
-            }
-            try restore(from: reader.name, reader.position, endFile)
-        }
-    }
-
-    private static func restore(
-        from file: String, _ offset: Int, _ step: () throws(LinkEnd) -> Void
-    ) throws(AppendOnlyLogError) {
-        do throws(LinkEnd) {
-            try step()
-        } catch {
-            throw .contradictory(file: file, offset: offset, why: "\(error)")
         }
     }
 }

@@ -29,7 +29,8 @@ struct AppendOnlyLogScan {
     private let versions: FormatVersions
 
     init(
-        _ disk: some Disk, knowing versions: FormatVersions, didRead: (Int) -> Void
+        _ disk: some Disk, knowing versions: FormatVersions, _ replay: inout AppendOnlyLogReplay,
+        _ progress: AppendOnlyLogProgress
     ) throws(AppendOnlyLogError) {
         self.versions = versions
         checkpoint = try KeyCheckpoint.read(from: disk)
@@ -42,8 +43,13 @@ struct AppendOnlyLogScan {
             let count = try onDisk { () throws(DiskError) in try disk.byteCount(of: file.name) }
             kept[number].byteCount = count ?? 0
         }
+        for name in numbers.map(KeySegment.name) {
+            progress.willRead(try KeySegmentReader(name, on: disk).byteCount)
+        }
         var rest = numbers[...]
-        while let number = rest.first, try walk(number, on: disk, didRead) { rest.removeFirst() }
+        while let number = rest.first, try walk(number, on: disk, &replay, progress) {
+            rest.removeFirst()
+        }
         isTorn = !rest.isEmpty
         // `walk` has kept the first of these files if a part of it counts.
         surplus = rest.filter { $0 != segments.last?.firstNumber }.map { KeySegment.name($0) }
@@ -96,7 +102,8 @@ struct AppendOnlyLogScan {
 
     /// - Returns: False when a record is not intact, or records before this segment are missing.
     private mutating func walk(
-        _ firstNumber: UInt64, on disk: some Disk, _ didRead: (Int) -> Void
+        _ firstNumber: UInt64, on disk: some Disk, _ replay: inout AppendOnlyLogReplay,
+        _ progress: AppendOnlyLogProgress
     ) throws(AppendOnlyLogError) -> Bool {
         guard firstNumber == nextNumber else {
             repair = "records \(nextNumber) to \(firstNumber - 1) were never fsynced"
@@ -108,6 +115,8 @@ struct AppendOnlyLogScan {
             return false
         }
         let before = position
+        progress.didRead(reader.position)
+        defer { replay.endFile(reader.name, at: reader.position) }
         while !reader.isAtEnd {
             let offset = reader.position
             let mark = AppendOnlyLogMark(
@@ -122,7 +131,11 @@ struct AppendOnlyLogScan {
                 if kind == .restart, bases.unfinished == nil { indexBeforeCopy = index }
                 index.note(kind, payload, in: firstNumber, at: offset)
                 bases.note(kind, payload, at: mark)
+                bases.flushed(through: mark.number)
                 if record.hasCheckpoint { hadCheckpoint = true }
+                try replay.follow(
+                    kind, payload, at: mark, in: name, isOldest: segments.isEmpty,
+                    start: bases.start.number)
                 isNext = true
             }
             guard isNext else {
@@ -134,9 +147,8 @@ struct AppendOnlyLogScan {
             if firstUnflushed == nil, nextNumber > checkpoint?.flushed ?? 0 {
                 firstUnflushed = mark
             }
-            bases.flushed(through: nextNumber)
             nextNumber += 1
-            didRead(reader.position - offset)
+            progress.didRead(reader.position - offset)
         }
         segments.append(AppendOnlyLogPart(firstNumber: firstNumber, byteCount: reader.position))
         position = before + reader.position

@@ -36,6 +36,8 @@ enum KeySegment {
 struct KeySegmentReader<Storage: Disk> {
     /// Small enough for a processor's cache.
     private static var windowByteCount: Int { 1 << 20 }
+    /// Of a longer record, up to one window is read twice.
+    private static var joinedByteLimit: Int { 32 << 20 }
     /// The checksum of such a record takes less than a microsecond.
     private static var shortByteCount: Int { 4_096 }
 
@@ -111,12 +113,19 @@ struct KeySegmentReader<Storage: Disk> {
     /// Has `count` bytes from the position on in the window, if the file has them.
     private mutating func load(_ count: Int) throws(AppendOnlyLogError) {
         guard position + count > windowStart + window.count else { return }
+        // The part of the record that the window has is not read again, unless the record is so
+        // long that a second copy of it in memory would cost more.
+        let known =
+            count > Self.joinedByteLimit ? [] : Array(window.dropFirst(position - windowStart))
         // The old window need not stay in memory while the next one is read.
         window = []
         windowStart = position
-        window = try onDisk { () throws(DiskError) in
-            try disk.read(name, from: position, count: max(count, Self.windowByteCount))
+        let more = try onDisk { () throws(DiskError) in
+            try disk.read(
+                name, from: position + known.count,
+                count: max(count - known.count, Self.windowByteCount))
         }
+        window = known.isEmpty ? more : known + more
     }
 
     /// Whether the end of the file follows, or another record seems to.

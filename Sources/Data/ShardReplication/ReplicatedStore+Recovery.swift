@@ -43,11 +43,12 @@ extension ReplicatedStore {
         """
     }
 
-    /// Empties the store and drops its journal, so that the files can be read again.
+    /// Empties the store and drops its journal, so that the files can be read again. A recovery
+    /// that is under way starts over.
     package func beginRecovery() {
         forget()
         keyspace.takeRecovered(in: nil)
-        recovery = Recovery(journaled: journaled)
+        recovery = Recovery(journaled: recovery?.journaled ?? journaled)
         log.withBacklog { backlog in
             backlog.journal = nil
             backlog.restart(at: 0)

@@ -66,10 +66,7 @@ final class KeptStore: AppendOnlyLogHost, FlushControl {
         as signature: JournalWriter, _ acceptsLoss: Bool
     ) throws(AppendOnlyLogError) -> RecoveredAppendOnlyLog<SimDisk> {
         let recovered = try AppendOnlyLog.recover(
-            on: disk, settings: settings, acceptsLoss: acceptsLoss
-        ) {
-            kind, body throws(LinkEnd) in try store.recover(kind, body)
-        }
+            on: disk, settings: settings, acceptsLoss: acceptsLoss, into: AppendOnlyLogSink(store))
         store.endRecovery(as: signature, lacking: recovered.loss, acceptsLoss: acceptsLoss)
         return recovered
     }

@@ -54,7 +54,7 @@ import Testing
         _ = try start(on: SimVolume())
         let empty = SimVolume()
         _ = try AppendOnlyLogMarker.reconcile(in: dataDirectory.root, withLogOn: empty.root)
-        let damage = try AppendOnlyLog.recover(on: empty.root) { _, _ in }.damage
+        let damage = try AppendOnlyLog.recover(on: empty.root, into: .ignoring).damage
         let reason = damage?.reason
         let setAside = damage?.setAside
         #expect(reason == "all append-only log files are missing")

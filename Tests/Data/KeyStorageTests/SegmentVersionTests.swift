@@ -13,7 +13,7 @@ import Testing
         var settings = AppendOnlyLogSettings()
         settings.segmentByteLimit = 1
         settings.versions = FormatVersions.keyLog.known(at: .upcoming)
-        return try AppendOnlyLog.recover(on: volume.root, settings: settings) { _, _ in }
+        return try AppendOnlyLog.recover(on: volume.root, settings: settings, into: .ignoring)
     }
 
     @Test func `a segment has the version of its level, and a log may have both`() throws {

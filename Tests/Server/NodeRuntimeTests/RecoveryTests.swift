@@ -28,7 +28,7 @@ import Testing
         private var log: AppendOnlyLog<FileDisk>
 
         init(to disk: FileDisk) throws {
-            log = try AppendOnlyLog.recover(on: disk, settings: settings) { _, _ in }.log
+            log = try AppendOnlyLog.recover(on: disk, settings: settings, into: .ignoring).log
             store.endRecovery()
             let shard = ShardID(high: 1, middle: 2, low: 3)
             store.lead(
@@ -103,10 +103,8 @@ import Testing
     private func recoverAlone(from disk: FileDisk) throws(AppendOnlyLogError) -> Store {
         let store = Self.store()
         store.keyspace.takeRecovered(in: nil)
-        _ = try AppendOnlyLog.recover(on: disk, settings: Self.settings) {
-            kind, body throws(LinkEnd) in
-            try store.recover(kind, body)
-        }
+        _ = try AppendOnlyLog.recover(
+            on: disk, settings: Self.settings, into: AppendOnlyLogSink(store))
         return store
     }
 

@@ -14,7 +14,7 @@ import Testing
         let disk = try FileDisk("keys", in: folder)
         var settings = AppendOnlyLogSettings()
         settings.segmentByteLimit = 100
-        var log = try AppendOnlyLog.recover(on: disk, settings: settings) { _, _ in }.log
+        var log = try AppendOnlyLog.recover(on: disk, settings: settings, into: .ignoring).log
         var journal = StoreJournal()
         var batch = StoreJournal.Batch()
         for _ in 0..<3 {
@@ -27,7 +27,7 @@ import Testing
         try AppendOnlyLog.carryOut(try #require(flush), on: disk)
         try disk.write([0], to: "keys-0000000000000002", at: 100)
 
-        _ = try AppendOnlyLog.recover(on: disk, acceptsLoss: true) { _, _ in }
+        _ = try AppendOnlyLog.recover(on: disk, acceptsLoss: true, into: .ignoring)
         #expect(try SetAsideFiles.list(on: disk).map(\.names.count) == [2])
         let files = FileManager.default
         let paths = try files.contentsOfDirectory(atPath: "/proc/self/fd")

@@ -218,7 +218,15 @@ import Testing
             let refusal = "-LOADING Redis is loading the dataset in memory\r\n"
             try await client.expect("GET", "k", is: refusal)
             try await client.expect("FLUSHALL", is: refusal)
-            try await client.expect("INFO", "persistence", shows: "loading:1\r\n")
+            try await client.expect(
+                "INFO", "persistence", shows: "loading:1\r\nloading_start_time:")
+            published.effects.expectLoad(8_000)
+            published.effects.noteLoaded(1_004)
+            let progress = """
+                loading_total_bytes:8000\r\nloading_loaded_bytes:1004\r\n\
+                loading_loaded_perc:12.55\r\nloading_eta_seconds:
+                """
+            try await client.expect("INFO", "persistence", shows: progress)
             published.effects.load(false)
             published.publishLease(until: .distantFuture)
             try await client.expect("GET", "k", is: "$-1\r\n")

@@ -32,6 +32,7 @@ package final class EffectProgress: Sendable {
     private let admitted = Atomic<UInt64>(unlimited)
     private let loads = Atomic<Bool>(false)
     private let loaded = Atomic<UInt64>(0)
+    private let currentLoad = Mutex(Load())
     private let isLinkStalled = Atomic<Bool>(false)
     private let isLinkRefused = Atomic<Bool>(false)
     private let listeners = Mutex<[@Sendable () -> Void]>([])
@@ -40,6 +41,13 @@ package final class EffectProgress: Sendable {
     /// The written offset. Every write changes it, so it is padded to a cache line of its own, to
     /// avoid false sharing with the fields that each reply reads.
     private let written = Counter()
+
+    private struct Load {
+        var start = Instant.zero
+        /// What earlier loads of this process have read.
+        var earlierByteCount: UInt64 = 0
+        var totalByteCount = 0
+    }
 
     /// Wraps the closure, because a `Mutex` of a bare closure adds a thunk at each access.
     private struct Sender {
@@ -216,7 +224,29 @@ package final class EffectProgress: Sendable {
     /// Records whether the keys are being read from the disk.
     package func load(_ isLoading: Bool) { loads.store(isLoading, ordering: .relaxed) }
 
-    /// How many bytes of its key files this process has read at its start.
+    /// Records that the keys are being read from the disk, and counts the progress from zero.
+    package func beginLoad(at now: Instant) {
+        currentLoad.withLock { $0 = Load(start: now, earlierByteCount: loadedByteCount) }
+        load(true)
+    }
+
+    /// Adds to the bytes that the current load has to read.
+    package func expectLoad(_ byteCount: Int) {
+        currentLoad.withLock { $0.totalByteCount += byteCount }
+    }
+
+    /// Nil unless the keys are being read from the disk.
+    package func loadProgress(at now: Instant) -> LoadProgress? {
+        guard isLoading else { return nil }
+        return currentLoad.withLock { load in
+            LoadProgress(
+                loadedByteCount: Int(loadedByteCount - load.earlierByteCount),
+                totalByteCount: load.totalByteCount,
+                elapsedMilliseconds: max(0, Int(load.start.duration(to: now).wholeMilliseconds)))
+        }
+    }
+
+    /// How many bytes of its key files this process has read.
     package var loadedByteCount: UInt64 { loaded.load(ordering: .relaxed) }
 
     package func noteLoaded(_ byteCount: Int) { loaded.add(UInt64(byteCount), ordering: .relaxed) }

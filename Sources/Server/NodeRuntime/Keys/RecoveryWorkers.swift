@@ -15,29 +15,29 @@ extension ReplicatedStore where Partitions: Sendable {
     ///   - acceptsLoss: Whether the operator wants what is left of damaged files to be served.
     ///   - skip: Gets the effects that have failed. Nil: such an effect ends the recovery.
     ///   - isEnded: Whether nobody needs the keys any more.
-    ///   - didRead: Gets the size of each record that is read.
     /// - Throws: ``AppendOnlyLogError``. If an effect cannot be executed, it names the file, and an
     ///   offset that may be some records behind the effect.
     func recover<Storage: Disk>(
         from disk: Storage, _ settings: AppendOnlyLogSettings, as writer: JournalWriter? = nil,
-        acceptsLoss: Bool = false, skip: ((SkippedEffects) -> Void)? = nil, isEnded: () -> Bool,
-        didRead: (Int) -> Void = { _ in }
+        acceptsLoss: Bool = false, skip: ((SkippedEffects) -> Void)? = nil,
+        isEnded: @escaping () -> Bool, progress: AppendOnlyLogProgress = AppendOnlyLogProgress()
     ) throws(AppendOnlyLogError) -> RecoveredAppendOnlyLog<Storage> {
-        let workers = RecoveryWorkers(keyspace, skipsFailures: skip != nil)
+        var workers = RecoveryWorkers(keyspace, skipsFailures: skip != nil)
         defer { workers.end() }
-        let recovered = try AppendOnlyLog.recover(
-            on: disk, settings: settings, acceptsLoss: acceptsLoss
-        ) {
-            kind, body throws(LinkEnd) in
+        let sink = AppendOnlyLogSink { [self] kind, body throws(LinkEnd) in
             if isEnded() { throw .roleChanged }
             try recover(kind, body) { units, failures throws(LinkEnd) in
                 try workers.execute(units, ignoring: failures)
             }
         } endFile: { () throws(LinkEnd) in
             try workers.finish()
-        } didRead: {
-            didRead($0)
+        } discard: { [self] in
+            workers.end()
+            workers = RecoveryWorkers(keyspace, skipsFailures: skip != nil)
+            beginRecovery()
         }
+        let recovered = try AppendOnlyLog.recover(
+            on: disk, settings: settings, acceptsLoss: acceptsLoss, into: sink, progress: progress)
         skip?(workers.skipped)
         endRecovery(as: writer, lacking: recovered.loss, acceptsLoss: acceptsLoss)
         return recovered

@@ -48,7 +48,7 @@ extension ReplicationService {
         _ flushing: PersistenceStatus.Flushing?, _ settings: AppendOnlyLogSettings,
         acceptsLoss: Bool = false
     ) -> any KeyPersistence {
-        effects.load(true)
+        effects.beginLoad(at: NodeClock.now())
         keyspace.takeRecovered(in: nil)
         let writer = JournalWriter(place: place, flushesFirst: flushing != .everysec)
         let keys = KeysOnDisk(flushing)
@@ -67,7 +67,10 @@ extension ReplicationService {
         return keys
     }
 
-    /// Reads all files twice, which is a small part of the work.
+    private var loadProgress: AppendOnlyLogProgress {
+        AppendOnlyLogProgress(willRead: effects.expectLoad, didRead: effects.noteLoaded)
+    }
+
     private func load<Storage: Disk & Sendable>(
         from disk: Storage, as writer: JournalWriter, _ flushing: PersistenceStatus.Flushing?,
         _ settings: AppendOnlyLogSettings, _ acceptsLoss: Bool
@@ -77,7 +80,7 @@ extension ReplicationService {
         let recovered = try recovering.recover(
             from: disk, settings, as: writer, acceptsLoss: acceptsLoss,
             skip: skipLogger(if: acceptsLoss),
-            isEnded: { isLoadingEnded.load(ordering: .relaxed) }, didRead: effects.noteLoaded)
+            isEnded: { self.isLoadingEnded.load(ordering: .relaxed) }, progress: loadProgress)
         store.value = recovering
         let time = start.duration(to: NodeClock.now())
         report(recovered, in: time)
@@ -113,12 +116,12 @@ extension ReplicationService {
     ) throws(AppendOnlyLogError) -> AppendOnlyLog<Storage> {
         guard let store = store.value else { preconditionFailure("no keys were loaded") }
         let start = NodeClock.now()
-        effects.load(true)
+        effects.beginLoad(at: start)
         defer { effects.load(false) }
         store.beginRecovery()
         let recovered = try store.recover(
             from: disk, settings, as: writer, skip: skipLogger(if: skipsFailures),
-            isEnded: { false })
+            isEnded: { false }, progress: loadProgress)
         report(recovered, in: start.duration(to: NodeClock.now()))
         return recovered.log
     }

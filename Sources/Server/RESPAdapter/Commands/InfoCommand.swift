@@ -73,8 +73,7 @@ struct InfoCommand {
             ScriptCommands.writeMemory(of: server, to: &info)
         case .persistence:
             info.section("Persistence")
-            // Clients wait for this.
-            info.field("loading", server.serving.effects.isLoading ? 1 : 0)
+            writeLoading(to: &info)
             writeKeyFiles(to: &info)
             writePersistence(server.persistence?.status, to: &info)
         case .stats: StatisticsInfo(server).writeStats(to: &info)
@@ -97,6 +96,21 @@ struct InfoCommand {
             guard let port = sender.sentinel else { return }
             SentinelCommands.write(port.view(of: server.published.view), to: &info)
         }
+    }
+
+    /// As in Redis, the progress is there only during a load, and an unknown rest takes a second.
+    private func writeLoading(to info: inout InfoText) {
+        let progress = server.serving.effects.loadProgress(at: NodeClock.now())
+        // Clients wait for this.
+        info.field("loading", progress == nil ? 0 : 1)
+        guard let progress else { return }
+        let start = NodeClock.wallMilliseconds() - Int64(progress.elapsedMilliseconds)
+        let (percent, rest) = progress.basisPoints.quotientAndRemainder(dividingBy: 100)
+        info.field("loading_start_time", start / 1_000)
+        info.field("loading_total_bytes", progress.totalByteCount)
+        info.field("loading_loaded_bytes", progress.loadedByteCount)
+        info.field("loading_loaded_perc", text: "\(percent).\(rest / 10)\(rest % 10)")
+        info.field("loading_eta_seconds", progress.remainingSeconds ?? 1)
     }
 
     private func writeServer(to info: inout InfoText) {

@@ -214,15 +214,19 @@ final class KeyFileChecker: Checker {
         var histories: HistoryChain?
         var offset: UInt64 = 0
         let settings = SimAppendOnlyLogThread.settings(of: node)
-        _ = try? AppendOnlyLog.recover(on: disk, settings: settings, acceptsLoss: true) {
-            kind, body throws(LinkEnd) in
+        let sink = AppendOnlyLogSink { kind, body throws(LinkEnd) in
             if kind == .effects { offset += UInt64(body.count) }
             guard kind != .effects, kind != .copy else { return }
             let position = try JournalPosition(body)
             histories = position.histories
             offset = position.offset
             if position.setAsideNumber != nil { files.setsAside = true }
+        } discard: {
+            files = Files()
+            histories = nil
+            offset = 0
         }
+        _ = try? AppendOnlyLog.recover(on: disk, settings: settings, acceptsLoss: true, into: sink)
         withExtendedLifetime(volume) {}
         files.held = histories.map { Held(histories: $0, offset: offset) }
         return files

@@ -81,10 +81,7 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         _ settings: AppendOnlyLogSettings, _ acceptsLoss: Bool
     ) throws(AppendOnlyLogError) -> AppendOnlyLog<SimDisk> {
         let recovered = try AppendOnlyLog.recover(
-            on: disk, settings: settings, acceptsLoss: acceptsLoss
-        ) {
-            kind, body throws(LinkEnd) in try store.recover(kind, body)
-        }
+            on: disk, settings: settings, acceptsLoss: acceptsLoss, into: AppendOnlyLogSink(store))
         store.endRecovery(as: writer, lacking: recovered.loss, acceptsLoss: acceptsLoss)
         return recovered.log
     }
