@@ -62,7 +62,7 @@ struct CommandError: Error, CustomStringConvertible {
     /// The refusal of a plan.
     init(blockers: [BlockerDocument]) {
         self.init(
-            "the plan is blocked", details: blockers.map(\.message).withoutRepeats,
+            "the plan is blocked", details: blockers.map(\.message).withoutRepeats.abridged(\.self),
             hint: blockers.lazy.compactMap(\.hint).first)
     }
 

@@ -1,5 +1,6 @@
 import Glibc
 import HTTPAdapter
+import Logging
 import Synchronization
 import Testing
 
@@ -30,6 +31,22 @@ import Testing
             }
             return String(decoding: bytes, as: UTF8.self).split(separator: "\n")
         }
+    }
+
+    @Test(arguments: LogFormat.allCases)
+    func `a line has no control or direction character`(format: LogFormat) throws {
+        let pipe = Pipe()
+        let queue = LogQueue(descriptor: pipe.writeEnd, format: format)
+        let log = Logger(label: "test") { _ in LineLogHandler(logLevel: .info, queue: queue) }
+        let owner = "\u{7F}\u{9B}\u{202E}\u{2028}é"
+        log.info("a\n\(owner)", metadata: ["owner": "\(owner)"])
+        let line = try #require(queue.recent.lines.last?.text)
+        let value = #"\u007f\u009b\u202e\u2028é"#
+        let end =
+            format == .json
+            ? #""message":"a\n\#(value)","owner":"\#(value)"}"#
+            : #" info a\x0a\x7f\x9b\u{202e}\u{2028}é owner="\#(value)""#
+        #expect(line.hasSuffix(end), "\(line)")
     }
 
     @Test func `a pipe that nobody reads blocks nobody, and what is lost is counted`() {

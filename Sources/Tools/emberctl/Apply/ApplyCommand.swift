@@ -1,5 +1,6 @@
 import APIDocuments
 import ArgumentParser
+import EmberCluster
 
 /// The options of `apply` and `diff`.
 struct FileOptions: ParsableArguments {
@@ -133,8 +134,8 @@ struct DiffCommand: ParsableCommand {
         let file = try ClusterFile(reading: source.file)
         let plan = try FilePlan(for: file, prunes: source.prune, with: options.client())
         try options.output.print(plan.document) {
-            let blockers = plan.document.blockers.map { blocker -> StyledText in
-                "\("blocked:", .red) \(blocker.message.inOurTerms)"
+            let blockers = plan.document.blockers.abridged(\.message).map { text -> StyledText in
+                "\("blocked:", .red) \(text.inOurTerms)"
             }
             return plan.lines + blockers + (plan.steps.isEmpty ? [FileOptions.noDrift] : [])
         }

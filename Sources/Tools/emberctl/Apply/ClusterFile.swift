@@ -45,8 +45,9 @@ struct ClusterFile {
     /// An error with the line of the value, or of the nearest one around it that the file has.
     func error(at path: FileValue.Path, _ message: String, hint: String? = nil) -> CommandError {
         let line = path.indices.reversed().lazy.compactMap { lines[Array(path[...$0])] }.first
+        let name = path.map { $0.excerpt() }.joined(separator: ".")
         return CommandError(
-            "\(location(line ?? 1)): \(path.joined(separator: ".")): \(message)", hint: hint,
+            "\(location(line ?? 1)): \(name): \(message)", hint: hint,
             status: .usage)
     }
 

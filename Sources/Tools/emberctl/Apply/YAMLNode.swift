@@ -1,6 +1,7 @@
 // The syntax of YAML, over the events of libyaml. `FileSchema` gives the scalars their types.
 
 import CYAML
+import EmberCluster
 
 /// A fault in a file, and what to do about it.
 struct FileError: Error, Equatable {
@@ -156,7 +157,7 @@ private final class YAMLParser {
             if let first = lines.updateValue(event.line, forKey: key) {
                 throw FileError(
                     line: event.line,
-                    message: "duplicate key '\(key)', first defined on line \(first)",
+                    message: "duplicate key '\(key.excerpt())', first defined on line \(first)",
                     hint: "remove one of the duplicate keys")
             }
             entries.append((key, event.line, try node(try next(), depth: depth + 1)))
