@@ -19,6 +19,14 @@ import Testing
         #expect(Duration.microseconds(1_999).wholeMilliseconds == 1)
         #expect(Duration.microseconds(-1_999).wholeMilliseconds == -1)
     }
+
+    @Test func `the difference to a clock in any year can be counted`() {
+        let millennium = Duration.seconds(1_000 * 365 * 86_400)
+        #expect(millennium.wholeMilliseconds == 31_536_000_000_000)
+        #expect(millennium.wholeNanoseconds == .max)
+        #expect((Duration.zero - millennium).wholeNanoseconds == .min)
+        #expect(Duration.milliseconds(UInt64.max).wholeMilliseconds == .max)
+    }
 }
 
 @Suite struct SplitMixTests {

@@ -19,8 +19,8 @@ package struct ImportTarget: Hashable, Sendable {
         let fields = SourceReport.fields(in: info)
         self.address = address
         self.keyCount = keyCount
-        usedByteCount = fields["used_memory"].flatMap { Int($0) } ?? 0
-        limit = fields["maxmemory"].flatMap { Int($0) } ?? 0
+        usedByteCount = SourceReport.byteCount(fields["used_memory"]) ?? 0
+        limit = SourceReport.byteCount(fields["maxmemory"]) ?? 0
         policy = String(fields["maxmemory_policy"] ?? "noeviction")
     }
 
@@ -35,7 +35,7 @@ package struct ImportTarget: Hashable, Sendable {
         in slots: [HashSlot], of survey: ImportSurvey, isUpload: Bool, hasDatabases: Bool,
         _ terms: ImportTerms
     ) -> MemoryShortage? {
-        let limit = terms.change["maxmemory"].flatMap { Int($0) } ?? limit
+        let limit = SourceReport.byteCount(terms.change["maxmemory"]) ?? limit
         let policy = terms.change["maxmemory-policy"] ?? policy
         let byteCounts = survey.byteCounts
         let need = Int(min(slots.reduce(0) { $0 + byteCounts[$1.index] }, 1e18))

@@ -38,12 +38,21 @@ public struct Instant: InstantProtocol, Hashable, Sendable {
 }
 
 extension Duration {
-    /// The duration in nanoseconds, cut off below one nanosecond. Spans 292 years either way.
-    @inlinable public var wholeNanoseconds: Int64 {
-        let (seconds, attoseconds) = components
-        return seconds * 1_000_000_000 + attoseconds / 1_000_000_000
-    }
+    /// The duration in nanoseconds, cut off below one nanosecond. It saturates beyond 292 years
+    /// either way, which the difference to a wrong clock can exceed.
+    @inlinable public var wholeNanoseconds: Int64 { count(perSecond: 1_000_000_000) }
 
-    /// The duration in milliseconds, cut off below one millisecond.
-    @inlinable public var wholeMilliseconds: Int64 { wholeNanoseconds / 1_000_000 }
+    /// The duration in milliseconds, cut off below one millisecond. It saturates at the limits of
+    /// `Int64`.
+    @inlinable public var wholeMilliseconds: Int64 { count(perSecond: 1_000) }
+
+    @inlinable @inline(__always)
+    func count(perSecond units: Int64) -> Int64 {
+        let (seconds, attoseconds) = components
+        let whole = seconds.multipliedReportingOverflow(by: units)
+        let sum = whole.partialValue.addingReportingOverflow(
+            attoseconds / (1_000_000_000_000_000_000 / units))
+        guard whole.overflow || sum.overflow else { return sum.partialValue }
+        return seconds < 0 ? .min : .max
+    }
 }

@@ -11,14 +11,15 @@ package enum NodeClock {
         return Instant(nanoseconds: Int64(time.tv_sec) &* 1_000_000_000 &+ Int64(time.tv_nsec))
     }
 
-    /// Milliseconds since 1970, negative before: the clock for key expiry and for dates in records.
+    /// Milliseconds since 1970: the clock for key expiry and for dates in records. It is 0 before
+    /// 1970, because expiry times are written without a sign.
     @inline(__always)
     package static func wallMilliseconds() -> Int64 { milliseconds(of: read(CLOCK_REALTIME)) }
 
-    /// Microseconds since 1970, negative before.
+    /// Microseconds since 1970, and 0 before.
     package static func wallMicroseconds() -> Int64 {
         let time = read(CLOCK_REALTIME)
-        return Int64(time.tv_sec) &* 1_000_000 &+ Int64(time.tv_nsec) / 1_000
+        return max(0, Int64(time.tv_sec) &* 1_000_000 &+ Int64(time.tv_nsec) / 1_000)
     }
 
     /// The processor time that the calling thread has used. Each call is a system call.
@@ -37,7 +38,7 @@ package enum NodeClock {
     /// Does not convert to nanoseconds first: 64 bits of them end in 2262. A machine with an empty
     /// clock battery may start in any year.
     static func milliseconds(of time: timespec) -> Int64 {
-        Int64(time.tv_sec) &* 1_000 &+ Int64(time.tv_nsec) / 1_000_000
+        max(0, Int64(time.tv_sec) &* 1_000 &+ Int64(time.tv_nsec) / 1_000_000)
     }
 
     @inline(__always)

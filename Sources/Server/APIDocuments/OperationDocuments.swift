@@ -59,7 +59,7 @@ extension OperationDetails {
     /// A bar for people, as in `[####....] 50.0 %`.
     static func bar(_ percent: Double) -> String {
         let width = 40
-        let filled = Int(percent / 100 * Double(width))
+        let filled = Int(min(max(0, percent), 100) / 100 * Double(width))
         return "[" + String(repeating: "#", count: filled)
             + String(repeating: ".", count: width - filled) + "] \(percent) %"
     }

@@ -168,11 +168,7 @@ package final class FileDisk: Disk, Sendable {
     }
 
     package func space() -> DiskSpace? {
-        var status = statvfs()
-        guard fstatvfs(descriptor, &status) == 0 else { return nil }
-        let unit = Int(status.f_frsize)
-        return DiskSpace(
-            available: Int(status.f_bavail) * unit, total: Int(status.f_blocks) * unit)
+        VolumeSpace(of: descriptor).map { DiskSpace(available: $0.available, total: $0.total) }
     }
 
     package func release(_ name: String) {

@@ -1,3 +1,4 @@
+import EmberCluster
 import Glibc
 import Synchronization
 
@@ -41,7 +42,5 @@ enum Interrupt {
 }
 
 extension Duration {
-    var milliseconds: Int {
-        Int(components.seconds) * 1_000 + Int(components.attoseconds / 1_000_000_000_000_000)
-    }
+    var milliseconds: Int { Int(wholeMilliseconds) }
 }

@@ -1,5 +1,6 @@
 import DurableLog
 import EmberCluster
+import HostSystem
 import Keyspace
 import Testing
 
@@ -35,6 +36,18 @@ import Testing
     @Test func `keys of a third of the disk are overwritten for ever`() throws {
         let kept = try primary()
         for round in 0..<1_000 { try #require(try set(round % 110, in: kept), "write \(round)") }
+    }
+
+    /// Amazon EFS reports 8 EiB, and counts new files only after hours.
+    @Test func `a volume of 8 EiB whose usage lags takes writes`() throws {
+        let kept = try primary()
+        let blocks: UInt = 1 << 43 - 1
+        let space = VolumeSpace(availableBlocks: blocks, totalBlocks: blocks, blockSize: 1 << 20)
+        volume.root.capacity = try #require(space).total
+        for round in 0..<1_600 {
+            volume.root.foreignByteCount = -volume.root.byteCount
+            try #require(try set(round, in: kept), "write \(round)")
+        }
     }
 
     @Test func `keys that grow during a rewrite leave room for the next one`() throws {

@@ -21,6 +21,16 @@ import Testing
             try write("5000\n", to: "/sys/fs/cgroup/a/memory.current")
             try write("inactive_file 700\nactive_file 30\n", to: "/sys/fs/cgroup/a/memory.stat")
             #expect(FreeMemory.byteCount(below: root) == 4_730)
+
+            // Emulations of these files report counters that have wrapped around.
+            try write("MemAvailable: \(UInt64.max / 1_024) kB\n", to: "/proc/meminfo")
+            try write(
+                "active_file \(Int.max)\ninactive_file 9\n", to: "/sys/fs/cgroup/a/memory.stat")
+            #expect(FreeMemory.byteCount(below: root) == 9_000)
+            try write("4:memory:/\n", to: "/proc/self/cgroup")
+            try write("\(Int.max - 4_095)\n", to: "/sys/fs/cgroup/memory/memory.limit_in_bytes")
+            try write("5\n", to: "/sys/fs/cgroup/memory/memory.usage_in_bytes")
+            #expect(FreeMemory.byteCount(below: root) == KernelFigure.byteLimit - 5)
         }
     }
 }

@@ -111,8 +111,8 @@ package struct SourceReport: Sendable {
         emberNode = fields["ember_version"].flatMap { _ in NodeID(String(fields["run_id"] ?? "")) }
         runID = String(fields["run_id"] ?? "") + (fields["boot_epoch"] ?? "")
         evictedKeyCount = fields["evicted_keys"].flatMap { Int($0) } ?? 0
-        usedByteCount = fields["used_memory"].flatMap { Int($0) } ?? 0
-        byteLimit = fields["maxmemory"].flatMap { Int($0) } ?? 0
+        usedByteCount = Self.byteCount(fields["used_memory"]) ?? 0
+        byteLimit = Self.byteCount(fields["maxmemory"]) ?? 0
         hasExpiringFields = fields.contains { name, value in
             name.hasPrefix("db") && Self.parts(of: value)["subexpiry"] ?? "0" != "0"
         }
@@ -178,6 +178,11 @@ package struct SourceReport: Sendable {
     /// The fields of a reply to `INFO`.
     package static func fields(in info: String) -> [Substring: Substring] {
         pairs(info.split(whereSeparator: \.isNewline), separator: ":")
+    }
+
+    /// Reads a size of `INFO`. It is at most 64 PiB, so that sums and differences cannot overflow.
+    static func byteCount(_ field: (some StringProtocol)?) -> Int? {
+        field.flatMap { UInt64($0) }.map { Int(min($0, 1 << 56)) }
     }
 
     /// The keys of all databases, by a reply to `INFO`.

@@ -1,4 +1,5 @@
 import Glibc
+import HostSystem
 package import KeyArchive
 
 /// Scratch files in a node's data directory. They have no name, so the kernel frees them when the
@@ -18,11 +19,8 @@ package struct ScratchDirectory: ScratchDisk {
         /// A file takes at most half of the free space, also while other programs fill the disk.
         func append(_ bytes: [UInt8]) -> Bool {
             byteCount += bytes.count
-            var status = statvfs()
-            guard fstatvfs(descriptor, &status) == 0,
-                Int(clamping: status.f_bavail &* status.f_frsize)
-                    >= Self.reservedByteCount + byteCount
-            else { return false }
+            let available = VolumeSpace(of: descriptor)?.available ?? .max
+            guard available >= Self.reservedByteCount + byteCount else { return false }
             return (try? checked { write(descriptor, bytes, bytes.count) }) == bytes.count
         }
 

@@ -110,6 +110,6 @@ struct InfoText {
 /// A number that is not negative, rounded to so many decimals.
 func decimalText(_ value: Double, decimals: Int = 2) -> String {
     let scale = (0..<decimals).reduce(UInt64(1)) { scale, _ in scale * 10 }
-    let scaled = UInt64(min(value * Double(scale) + 0.5, 1e19))
+    let scaled = value > 0 ? UInt64(min(value * Double(scale) + 0.5, 1e19)) : 0
     return "\(scaled / scale).\(String(scale + scaled % scale).dropFirst())"
 }

@@ -1,4 +1,5 @@
 import Glibc
+import HostSystem
 
 /// What the kernel measures about this process.
 enum ProcessMetrics {
@@ -22,7 +23,7 @@ enum ProcessMetrics {
     }()
 
     /// The memory of the machine in bytes, whatever a container may use of it.
-    static var systemBytes: Int { sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)) }
+    static var systemBytes: Int { KernelFigure.byteCount(pages: sysconf(Int32(_SC_PHYS_PAGES))) }
 
     /// Resident memory in bytes; 0 when `/proc` cannot be read.
     static var residentBytes: Int {
@@ -34,8 +35,7 @@ enum ProcessMetrics {
         }
         let fields = text.split(separator: UInt8(ascii: " "))
         guard fields.count > 1 else { return 0 }
-        let pages = fields[1].reduce(0) { $0 * 10 + Int($1 &- UInt8(ascii: "0")) }
-        return pages * sysconf(Int32(_SC_PAGESIZE))
+        return KernelFigure.byteCount(pages: Int(String(decoding: fields[1], as: UTF8.self)) ?? 0)
     }
 
     /// Whose processor time is meant, with the numbers of `getrusage`.

@@ -160,7 +160,7 @@ struct KeyCollector {
         let keys = sizes.reduce(0) { $0 + $1.1 }
         // The keys so far give the size of a key.
         let total = expectedKeyCount.map { expected in
-            Int(Double(bytes) * Double(max(expected, keys, 1)) / Double(max(keys, 1)))
+            Int(min(Double(bytes) * Double(max(expected, keys, 1)) / Double(max(keys, 1)), 1e18))
         }
         bar.show("backing up", bytes: bytes, of: total)
     }

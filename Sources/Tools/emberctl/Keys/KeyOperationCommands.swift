@@ -188,7 +188,9 @@ extension KeyOperationRequestDocument {
 
 extension KeyOperationResultDocument {
     fileprivate var extent: String {
-        if let database, let percent { return "in \(Int(percent))% of database \(database)" }
+        if let database, let percent {
+            return "in \(Int(min(max(0, percent), 100)))% of database \(database)"
+        }
         return "in \(Format.count(slots_done)) of \(Format.count(slots_total, "slot"))"
     }
 

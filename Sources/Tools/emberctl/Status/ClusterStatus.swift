@@ -163,7 +163,9 @@ extension ClusterStatus {
         guard percents.count == primaries.count, let fullest = percents.max() else {
             return "\(start)."
         }
-        let limit = Format.bytes(primaries.reduce(0) { $0 + ($1.memory_limit_bytes ?? 0) })
+        // Each limit may be the largest integer.
+        let limits = primaries.map { Int128($0.memory_limit_bytes ?? 0) }
+        let limit = Format.bytes(limits.reduce(0, +))
         guard !cluster.hasOneShard else { return "\(start) of \(limit); \(fullest)% full." }
         return "\(start) of \(limit); fullest shard \(fullest)%."
     }

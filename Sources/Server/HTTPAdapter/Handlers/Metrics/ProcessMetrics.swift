@@ -1,6 +1,7 @@
 // These metrics have the standard names, so that existing dashboards work with a node.
 
 internal import Glibc
+import HostSystem
 
 /// The metrics that every Prometheus client library has about its process, out of `/proc`
 /// (proc(5)).
@@ -61,9 +62,9 @@ private struct ProcessStatus {
         guard fields.count > 21 else { return nil }
         let ticks = Double(max(1, sysconf(Int32(_SC_CLK_TCK))))
         return ProcessStatus(
-            cpuSeconds: Double(fields[11] + fields[12]) / ticks, threads: fields[17],
+            cpuSeconds: (Double(fields[11]) + Double(fields[12])) / ticks, threads: fields[17],
             virtualBytes: fields[20],
-            residentBytes: fields[21] * sysconf(Int32(_SC_PAGESIZE)),
+            residentBytes: KernelFigure.byteCount(pages: fields[21]),
             startSeconds: bootSeconds.map { $0 + Double(fields[19]) / ticks })
     }
 
