@@ -237,7 +237,7 @@ let data: [Target] = [
         [
             "EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "DurableLog", "KeyStorage",
             "ClusterEngine", "ClusterService", "GossipProtocol", "NodeDriver", "RaftConsensus",
-            "Simulator",
+            "Simulator", "HostSystem",
         ]),
     Layer.data.tests(
         "KeyImportTests",
