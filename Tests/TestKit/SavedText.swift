@@ -2,7 +2,7 @@ package import EmberCluster
 
 /// The same lines as people, editors and Windows save them.
 package enum SavedText {
-    /// UTF-8, with or without a byte-order mark and a final line end, and with any kind of line end.
+    /// UTF-8 with any kind of line end. The byte-order mark and the final line end may be missing.
     package static func utf8(_ lines: [String], using random: inout SplitMix64) -> [UInt8] {
         let end = ["\n", "\r\n", "\r"][random.below(3)]
         let mark = random.below(2) == 0 ? "\u{FEFF}" : ""
