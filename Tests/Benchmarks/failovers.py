@@ -4,6 +4,7 @@ acknowledged to the first one that another node acknowledges. A round is one fai
 Clusters have the default durability, sync, unless a part says otherwise.
 
   killed       kill -9 of a primary
+  crashed      a trap and kill -9 of a primary with 1 GB of keys, with core dumps allowed
   busy         killed, stopped and leader, beside two busy loops
   unwitnessed  killed, without the witness
   stopped      a primary is stopped with SIGSTOP
@@ -27,6 +28,7 @@ import statistics
 import time
 
 from Tests.Benchmarks.benchmark import Benchmark, baseline, in_turn
+from Tests.Benchmarks.crashes import measure_crashes
 from Tests.Benchmarks.cuts import (
     cut_repeatedly, key_of_follower, key_of_leader, measure_cuts, measure_cuts_of_peer,
     measure_short_lease)
@@ -262,6 +264,7 @@ def measure_rates(options, table):
 
 BENCHMARK = Benchmark(
     {"killed": functools.partial(measure_losses, "killed"),
+     "crashed": measure_crashes,
      "busy": measure_busy,
      "unwitnessed": functools.partial(measure_losses, "killed", what="primary {}, no witness",
                                       bars=(2_000, None), witness="no"),

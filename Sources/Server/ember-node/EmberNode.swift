@@ -24,6 +24,7 @@ enum EmberNode {
             for message in sources.messages(for: reader.problems) { complain(message) }
             exit(EX_USAGE)
         }
+        CrashHandler.install(dumpsCore: settings.dumpsCore, logsJSON: settings.logFormat == .json)
         if sources.wantsForcedConfiguration { return forceConfiguration(settings.dataDirectory) }
         if let id = sources.exportedEntry { return exportSetAside(id, in: settings.dataDirectory) }
         // A write to a closed connection must fail, and not end the process.

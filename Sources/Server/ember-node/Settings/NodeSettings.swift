@@ -69,6 +69,9 @@ struct NodeSettings {
     var requiresFullCoverage = false
     var allowsReadsWhenDown = false
     var hasWitness = true
+    /// Whether a crash may dump core. The dump has all keys and secrets, and until it is written
+    /// the witness cannot report the crash.
+    var dumpsCore = false
     /// Whether the node goes on with what is left of damaged key files. It is given on the command
     /// line only, so that it does not stay set.
     var repairsKeys = false

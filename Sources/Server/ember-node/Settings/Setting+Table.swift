@@ -282,6 +282,12 @@ extension Setting {
                     immediately if this node crashes
                     """),
             Setting(
+                "core-dumps", \.dumpsCore, .flag,
+                help: """
+                    let the system write a core dump if this node crashes; the dump contains all \
+                    keys and secrets, and delays the failover and the restart
+                    """),
+            Setting(
                 "heartbeat-interval-ms", \.engine.raft.heartbeatInterval, .milliseconds(5...10_000),
                 default: byLease(\.heartbeatInterval),
                 help: "how often an idle Raft leader sends a heartbeat"),
