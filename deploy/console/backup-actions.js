@@ -4,8 +4,8 @@
 import { request, requestAll, withQuery } from "./api.js";
 import { field, select } from "./change-dialog.js";
 import { el, patch } from "./dom.js";
+import { durationInput, durationText, parseDuration } from "./duration.js";
 import { bytes, clock, count, plural, preciseClock, shortID, shortOperationID } from "./format.js";
-import { DURATION_UNITS } from "./key-operations.js";
 import { SLOT_COUNT, cluster } from "./model.js";
 import { option } from "./shell.js";
 import { facts, keyName, muted } from "./widgets.js";
@@ -111,12 +111,6 @@ export const deletePoint = ({ name }) =>
     ["restore-point", "delete", name],
   );
 
-/** `604800000` becomes `7d`. */
-function durationText(ms) {
-  const unit = Object.entries(DURATION_UNITS).findLast(([, size]) => ms % size === 0);
-  return ms > 0 ? (unit ? `${ms / unit[1]}${unit[0]}` : `${Math.ceil(ms / 1_000)}s`) : "";
-}
-
 /** Without a schedule the form asks for a name. */
 export const setSchedule = ({ name = "", cron = "0 3 * * *", keep_count = 7, keep_ms } = {}) => ({
   label: name ? "Edit" : "Add schedule",
@@ -130,8 +124,9 @@ export const setSchedule = ({ name = "", cron = "0 3 * * *", keep_count = 7, kee
     field("Backups to keep", input("keep", keep_count, { required: true, type: "number", min: 1 })),
     field(
       "Keep every backup for at least",
-      input("time", durationText(keep_ms), {
-        pattern: "[0-9]+[smhd]",
+      durationInput({
+        name: "time",
+        value: keep_ms > 0 ? durationText(keep_ms) : "",
         placeholder: "Optional, such as 12h or 30d",
       }),
     ),
@@ -142,7 +137,7 @@ export const setSchedule = ({ name = "", cron = "0 3 * * *", keep_count = 7, kee
     body: {
       cron,
       keep_count: Number(keep),
-      keep_ms: time ? Number.parseInt(time, 10) * DURATION_UNITS[time.at(-1)] : 0,
+      keep_ms: time ? parseDuration(time) : 0,
     },
   }),
   command: ({ name, cron, keep, time }) => [

@@ -2,6 +2,7 @@
 
 import { field, select } from "./change-dialog.js";
 import { el } from "./dom.js";
+import { durationInput, parseDuration } from "./duration.js";
 import { bytes, count, duration, plural } from "./format.js";
 import { analysisCards } from "./key-tables.js";
 import { read } from "./live.js";
@@ -16,8 +17,6 @@ const RATES = [
   ["1000", "1,000 keys/s"],
   ["0", "No limit"],
 ];
-/** In milliseconds, by the words of `emberctl`. */
-export const DURATION_UNITS = { s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
 const CONDITIONS = {
   "": "Keys with a longer TTL or none",
   if_none: "Keys without a TTL",
@@ -121,17 +120,12 @@ export const expireKeys = (filter) =>
     fields: () => [
       field(
         "Time to live",
-        el("input", {
-          name: "ttl",
-          required: true,
-          pattern: "[0-9]+[smhd]",
-          placeholder: "Such as 90s, 15m, 12h or 7d",
-        }),
+        durationInput({ name: "ttl", required: true, placeholder: "Such as 90s, 15m, 12h or 7d" }),
       ),
       field("Change", select("condition", Object.entries(CONDITIONS))),
     ],
     body: ({ ttl, condition }) => ({
-      ttl_ms: Number.parseInt(ttl, 10) * DURATION_UNITS[ttl.at(-1)],
+      ttl_ms: parseDuration(ttl),
       condition: condition || undefined,
     }),
     flags: ({ ttl, condition }) => [

@@ -65,6 +65,10 @@ package struct CronLine: Hashable, Sendable {
         ("minute", 0...59), ("hour", 0...23), ("day of the month", 1...31), ("month", 1...12),
         ("day of the week", 0...7),
     ]
+    /// Requests may have names, which ``normalized(_:)`` replaces.
+    private static let nameHints = [
+        "month": ", and names such as 'JAN'", "day of the week": ", and names such as 'MON-FRI'",
+    ]
 
     /// One mask for each of the five fields, with a bit set for each number that matches.
     private var masks: [UInt64] = []
@@ -90,7 +94,7 @@ package struct CronLine: Hashable, Sendable {
                     pointer: "/cron",
                     message: """
                         the \(name) field accepts '*' and numbers from \(range.lowerBound) to \
-                        \(range.upperBound), such as '1,3-5' or '*/2'
+                        \(range.upperBound), such as '1,3-5' or '*/2'\(Self.nameHints[name] ?? "")
                         """)
             }
             masks.append(mask)

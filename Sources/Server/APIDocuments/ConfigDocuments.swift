@@ -64,11 +64,6 @@ public enum SettingValue: Codable, Hashable, Sendable, CustomStringConvertible {
     case text(String)
     case parameters([String: String?])
 
-    /// Takes the type that the text looks like.
-    public init(_ text: String) {
-        self = Bool(text).map(Self.flag) ?? Int64(text).map(Self.number) ?? .text(text)
-    }
-
     fileprivate init(_ value: Int64, of setting: ClusterSetting) {
         switch setting.form {
         case .flag: self = .flag(value != 0)

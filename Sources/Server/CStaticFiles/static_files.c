@@ -71,6 +71,9 @@ static const struct ember_static_file files[] = {
     {"console/dom.js", (text){
 #embed "../../../deploy/console/dom.js" suffix(, 0)
     }},
+    {"console/duration.js", (text){
+#embed "../../../deploy/console/duration.js" suffix(, 0)
+    }},
     {"console/events.js", (text){
 #embed "../../../deploy/console/events.js" suffix(, 0)
     }},

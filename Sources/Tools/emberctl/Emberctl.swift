@@ -96,10 +96,7 @@ struct Emberctl: ParsableCommand {
         let lines = text.split(separator: "\n").map { $0.drop { $0 == " " } }
         let message = lines.first?.trimmingPrefix("Error: ") ?? ""
         let help = lines.last { $0.hasPrefix("See '") }?.split(separator: "'").dropFirst().first
-        let hint =
-            message.hasSuffix("<duration>'")
-            ? "write a whole number with a unit, such as 500ms, 30s, 5m, 2h or 7d"
-            : "see '\(help ?? "emberctl --help")'"
+        let hint = TimeSpan.fault(in: message)?.description ?? "see '\(help ?? "emberctl --help")'"
         return CommandError(String(message), hint: hint, status: .usage)
     }
 }

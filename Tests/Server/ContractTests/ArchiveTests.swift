@@ -248,6 +248,14 @@ extension RunningAPI {
         }
     }
 
+    @Test func `a schedule with names is stored with numbers`() async throws {
+        try await withArchive { api in
+            let made = try await api.send(
+                .put("/v1/backup_schedules/nightly", #"{"cron":"30 2 * JAN MON-FRI"}"#))
+            #expect(try made.json()["cron"]?.string == "30 2 * 1 1-5")
+        }
+    }
+
     @Test func `a schedule is read back as it can be put, and a stale tag is refused`() async throws
     {
         try await withArchive { api in

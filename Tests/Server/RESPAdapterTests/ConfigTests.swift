@@ -43,13 +43,27 @@ import Testing
         ("maxmemory 9223372036854775807", "must be between 0 and"),
         ("hash-max-ziplist-entries 1k", "couldn't be parsed into an integer"),
         ("list-max-ziplist-size 3000000000", "between -2147483648 and 2147483647 inclusive"),
-        ("maxmemory", "syntax error"),
+        ("maxmemory", "syntax error"), ("timeout 500ms", "couldn't be parsed into an integer"),
     ])
     func `one bad value changes nothing`(pair: String, error: String) async throws {
         try await withNode { node, client in
             try await client.expectInline(
                 "CONFIG SET set-max-intset-entries 1 \(pair)", shows: error)
             #expect(node.keyspace.encodingLimits == EncodingLimits())
+        }
+    }
+
+    @Test(arguments: [
+        ("maxmemory", "1GiB", "1073741824"), ("maxmemory", "1g", "1000000000"),
+        ("timeout", "5min", "300"), ("busy-reply-threshold", "1.5s", "1500"),
+        ("activedefrag", "False", "no"),
+    ])
+    func `a value is shown as Redis spells it`(name: String, text: String, shown: String)
+        async throws
+    {
+        try await withNode { _, client in
+            try await client.run("CONFIG SET \(name) \(text)")
+            try await client.expectInline("CONFIG GET \(name)", shows: "\r\n\(shown)\r\n")
         }
     }
 

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import time
+from pathlib import Path
 
 import pytest
 
@@ -666,6 +667,15 @@ def test_lost_node(page, cluster):
         is_reported()
     page.see("Live", "header")
     page.see("Healthy", "h1")
+
+
+def test_durations(page):
+    table = (Path(__file__).parents[2] / "Tools/durations.txt").read_text(encoding="utf-8")
+    rows = [line.split("|") for line in table.splitlines() if not line.startswith("#")]
+    wanted = {text: int(row[0]) if row[0].isdigit() else None for row in rows for text in row[1:]}
+    values = page.run("import('/console/duration.js').then(({parseDuration}) =>"
+                      f"{json.dumps(list(wanted))}.map(parseDuration))")
+    assert dict(zip(wanted, values, strict=True)) == wanted
 
 
 def test_policy(page):

@@ -128,7 +128,7 @@ import Testing
     @Test func `quantities have units, and cannot overflow`() {
         let spans = ["90s", "2h", "5", "-1s", "99999999999999d"].map { TimeSpan(argument: $0) }
         #expect(spans.map { $0?.duration } == [.seconds(90), .seconds(7_200), nil, nil, nil])
-        let counts = ["0", "20MB", "20m", "1kib", "1x"].map { ByteCount(argument: $0)?.bytes }
+        let counts = ["0", "20MB", "20m", "1kib", "1x"].map { try? ByteRate.parse($0).bytes }
         #expect(counts == [0, 20_971_520, 20_000_000, 1_024, nil])
     }
 

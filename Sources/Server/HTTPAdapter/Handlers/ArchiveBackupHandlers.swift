@@ -134,7 +134,7 @@ extension ControlHandlers {
         _ = try request.query()
         let body = try request.json(BackupScheduleRequestDocument.self)
         var schedule = BackupSchedule(
-            try request.name(repeatedAs: body.name), cron: body.cron,
+            try request.name(repeatedAs: body.name), cron: CronLine.normalized(body.cron),
             createdAt: service.wallMilliseconds())
         schedule.keepCount = body.keep_count ?? schedule.keepCount
         schedule.keepTime = body.keep_ms.map { .milliseconds($0) } ?? schedule.keepTime

@@ -66,10 +66,7 @@ extension PauseRequestDocument {
     fileprivate func pause(
         of scope: AutomationPause.Scope, by client: String, at now: Int64
     ) throws(Problem) -> AutomationPause {
-        guard let end = RFC3339.milliseconds(expires_at) else {
-            throw Problem(
-                fault: "must be a timestamp such as 2026-10-02T09:14:05Z", at: "/expires_at")
-        }
+        let end = try expires_at.time(at: "/expires_at")
         guard end > now, end - now <= AutomationPause.lengthLimit else {
             throw Problem(
                 fault: "must be in the future, and at most one week from now", at: "/expires_at")

@@ -212,11 +212,7 @@ extension UploadOriginDocument {
             guard let cluster = ClusterID(hex: cluster_id) else {
                 throw Problem(fault: "must be a cluster ID", at: "/upload/origin/cluster_id")
             }
-            guard let time = RFC3339.milliseconds(ended_at) else {
-                throw Problem(
-                    fault: "must be a timestamp such as 2026-10-02T09:14:05Z",
-                    at: "/upload/origin/ended_at")
-            }
+            let time = try ended_at.time(at: "/upload/origin/ended_at")
             return ImportUpload.Origin(
                 cluster: cluster, time: time, completeSlots: SlotSet(complete_slots.map(\.range)))
         }

@@ -143,15 +143,11 @@ extension MigrationOptionsDocument {
                         "is required for a scheduled cutover", at: pointer + "/cutover_at")
             }
         }
-        guard kind == nil || kind == .scheduled, let time = RFC3339.milliseconds(cutover_at) else {
+        guard kind == nil || kind == .scheduled else {
             throw Problem(
-                fault: """
-                    must be a timestamp such as 2026-10-02T09:14:05Z, and is only valid for a \
-                    scheduled cutover
-                    """,
-                at: pointer + "/cutover_at")
+                fault: "is only valid for a scheduled cutover", at: pointer + "/cutover_at")
         }
-        return .at(time)
+        return .at(try cutover_at.time(at: pointer + "/cutover_at"))
     }
 }
 

@@ -95,15 +95,8 @@ extension RestoreRequestDocument {
         case (nil, "latest"?, nil): return .latest
         case (nil, "latest-per-shard"?, nil): return .latestPerShard
         case (nil, let text?, nil):
-            guard let time = RFC3339.milliseconds(text) else {
-                throw Problem(
-                    fault: """
-                        must be latest, latest-per-shard, or a timestamp such as \
-                        2026-10-02T09:14:05Z
-                        """,
-                    at: "/at")
-            }
-            return .time(time)
+            return .time(
+                try text.time(at: "/at", expected: "latest, latest-per-shard, or a timestamp"))
         case (nil, nil, let name?): return .point(name)
         case (nil, nil, nil) where recover_cluster == true: return .newest
         default:

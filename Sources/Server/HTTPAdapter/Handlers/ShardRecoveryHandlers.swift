@@ -29,10 +29,7 @@ extension ControlHandlers {
         guard submission.source == .archive else {
             throw Problem(fault: "can only be used if the source is the archive", at: "/at")
         }
-        guard let time = RFC3339.milliseconds(text) else {
-            throw Problem(fault: "must be a timestamp such as 2026-10-02T09:14:05Z", at: "/at")
-        }
-        submission.time = time
+        submission.time = try text.time(at: "/at")
         return submission
     }
 

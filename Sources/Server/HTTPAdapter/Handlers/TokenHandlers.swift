@@ -70,12 +70,7 @@ extension ControlHandlers {
 extension TokenRequestDocument {
     fileprivate var expiry: Int64? {
         get throws(Problem) {
-            guard let expires_at else { return nil }
-            guard let time = RFC3339.milliseconds(expires_at) else {
-                throw Problem(
-                    fault: "must be a timestamp such as 2026-10-02T09:14:05Z", at: "/expires_at")
-            }
-            return time
+            try expires_at?.time(at: "/expires_at")
         }
     }
 }

@@ -4,9 +4,15 @@ import EmberCluster
 
 /// Why a parameter does not take a value.
 struct ParameterError: Error {
+    /// In the words of Redis, which is all that `CONFIG SET` answers.
     let reason: String
+    /// The reason, and what to write instead.
+    let explanation: String
 
-    init(_ reason: String) { self.reason = reason }
+    init(_ reason: String, cause: ValueError? = nil) {
+        self.reason = reason
+        explanation = cause.map { "\(reason): \($0)" } ?? reason
+    }
 }
 
 extension ConfigParameter {
@@ -30,10 +36,10 @@ extension ConfigParameter {
         set: @escaping @Sendable (ServerContext, Bool) -> Void
     ) -> Self {
         let parse: Parser = { (text: String) throws(ParameterError) -> String in
-            guard ["yes", "no"].contains(text.lowercased()) else {
+            guard let isOn = try? BooleanText.value(text) else {
                 throw ParameterError("argument must be 'yes' or 'no'")
             }
-            return text.lowercased()
+            return isOn ? "yes" : "no"
         }
         return text(
             name, parse: parse, get: { read($0) ? "yes" : "no" }, set: { set($0, $1 == "yes") })
@@ -58,22 +64,17 @@ extension ConfigParameter {
 
     /// - Parameters:
     ///   - isMemory: Whether the number may have a unit, as in `64mb`.
+    ///   - timeUnit: What the number counts, if it may also be written as a duration.
     ///   - inForce: What the node makes of a number that Redis accepts.
     static func number(
         _ names: [StaticString], _ range: ClosedRange<Int>, isMemory: Bool = false,
+        timeUnit: Duration? = nil,
         inForce: @escaping @Sendable (Int) -> Int = { $0 },
         get read: @escaping @Sendable (ServerContext) -> Int,
         set: @escaping @Sendable (ServerContext, Int) -> Void
     ) -> Self {
         let parse: Parser = { (text: String) throws(ParameterError) -> String in
-            // Redis takes neither a plus sign nor leading zeros in an integer.
-            let integer = Int(text).flatMap { "\($0)" == text ? $0 : nil }
-            guard let number = isMemory ? Int(byteCount: text) : integer else {
-                throw ParameterError(
-                    isMemory
-                        ? "argument must be a memory value"
-                        : "argument couldn't be parsed into an integer")
-            }
+            let number = isMemory ? try size(text) : try integer(text, counting: timeUnit)
             guard range.contains(number) else {
                 throw ParameterError(
                     "argument must be between \(range.lowerBound) and \(range.upperBound) inclusive"
@@ -84,5 +85,29 @@ extension ConfigParameter {
         return Self(
             names: names, kind: .variable(parse: parse, set: { set($0, Int($1)!) }),
             value: { "\(read($0))" })
+    }
+
+    private static func size(_ text: String) throws(ParameterError) -> Int {
+        do { return try SizeText.bytes(text) } catch {
+            throw ParameterError("argument must be a memory value", cause: error)
+        }
+    }
+
+    private static func integer(
+        _ text: String, counting timeUnit: Duration?
+    ) throws(ParameterError) -> Int {
+        // Redis takes neither a plus sign nor leading zeros in an integer.
+        if let integer = Int(text), "\(integer)" == text { return integer }
+        let reason = "argument couldn't be parsed into an integer"
+        guard let timeUnit, Int(text) == nil else { throw ParameterError(reason) }
+        let duration: Duration
+        do { duration = try DurationText.duration(text) } catch {
+            throw ParameterError(reason, cause: error)
+        }
+        guard duration.wholeMilliseconds.isMultiple(of: timeUnit.wholeMilliseconds) else {
+            throw ParameterError(
+                reason, cause: ValueError("write a multiple of \(DurationText.string(timeUnit))"))
+        }
+        return Int(duration.wholeMilliseconds / timeUnit.wholeMilliseconds)
     }
 }

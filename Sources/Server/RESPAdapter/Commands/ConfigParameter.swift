@@ -84,7 +84,7 @@ struct ConfigParameter: Sendable {
         .fixed("daemonize") { _ in "no" },
         .fixed("databases") { "\($0.serving.routing.databaseCount)" },
         .fixed("io-threads") { "\($0.settings.threads)" },
-        .number(["latency-monitor-threshold"], 0...Int.max) {
+        .number(["latency-monitor-threshold"], 0...Int.max, timeUnit: .milliseconds(1)) {
             $0.latency.milliseconds
         } set: {
             $0.latency.milliseconds = $1
@@ -141,12 +141,12 @@ struct ConfigParameter: Sendable {
             return user?.passwordHashes.isEmpty == false ? hiddenPassword : ""
         },
         .fixed("tcp-backlog") { "\($0.settings.backlog)" },
-        .number(["tcp-keepalive"], 0...Int(Int32.max), inForce: { min($0, KeepAlive.secondsMax) }) {
+        .number(["tcp-keepalive"], 0...Int(Int32.max), timeUnit: .seconds(1), inForce: { min($0, KeepAlive.secondsMax) }) {
             $0.keepAlive.seconds
         } set: {
             $0.keepAlive.change(to: $1, for: $0.registry)
         },
-        .number(["timeout"], 0...Int(Int32.max)) {
+        .number(["timeout"], 0...Int(Int32.max), timeUnit: .seconds(1)) {
             $0.idleSecondsMax.load(ordering: .relaxed)
         } set: {
             $0.idleSecondsMax.store($1, ordering: .relaxed)

@@ -97,8 +97,8 @@ extension ConfigParameter {
                 throw ParameterError(
                     "Invalid client class specified in buffer limit configuration.")
             }
-            guard let hard = Int(byteCount: words[start + 1]),
-                let soft = Int(byteCount: words[start + 2]), let seconds = Int(words[start + 3]),
+            guard let hard = try? SizeText.bytes(words[start + 1]),
+                let soft = try? SizeText.bytes(words[start + 2]), let seconds = Int(words[start + 3]),
                 seconds >= 0
             else {
                 throw ParameterError(

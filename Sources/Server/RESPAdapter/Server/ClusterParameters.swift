@@ -51,7 +51,7 @@ final class ClusterParameters: Sendable {
             }
             return (canonical, parsed)
         } catch {
-            throw .invalidArgument(pointer: "\(pointer)/\(canonical)", message: error.reason)
+            throw .invalidArgument(pointer: "\(pointer)/\(canonical)", message: error.explanation)
         }
     }
 

@@ -4,7 +4,11 @@ import EmberCluster
 indirect enum FileSchema: Sendable {
     case flag
     case number
+    /// A number of milliseconds, or a duration with units.
+    case milliseconds
     case text
+    /// It is read as the nodes store it, so that an unchanged schedule shows no difference.
+    case cron
     /// `env: NAME` or `file: PATH`, in place of the secret itself.
     case secret
     case nullable(FileSchema)
@@ -19,22 +23,22 @@ indirect enum FileSchema: Sendable {
         ("functions", named(fields([("file", text), ("code", text)]))),
         (
             "backup_schedules",
-            named(fields([("cron", text), ("keep_count", number), ("keep_ms", number)]))
+            named(fields([("cron", cron), ("keep_count", number), ("keep_ms", milliseconds)]))
         ),
     ])
 
     private static let spec = fields([
         ("shards", nullable(number)), ("replicas_per_shard", number), ("failure_domain", text),
-        ("preferred_zones", list(text)), ("repair_wait_ms", number), ("hold_ms", number),
+        ("preferred_zones", list(text)), ("repair_wait_ms", milliseconds), ("hold_ms", milliseconds),
         (
             "balance",
-            fields([("measure", text), ("threshold_percent", number), ("window_ms", number)])
+            fields([("measure", text), ("threshold_percent", number), ("window_ms", milliseconds)])
         ),
         ("modes", fields([("shape", text), ("primaries", text), ("load", text)])),
     ])
 
     private static let settings = fields(
-        ClusterSetting.all.map { ($0.name, FileSchema($0.form)) }
+        ClusterSetting.all.map { ($0.name, FileSchema($0)) }
             + [("parameters", named(nullable(text)))])
 
     private static let user = fields([
@@ -42,19 +46,17 @@ indirect enum FileSchema: Sendable {
         ("passwords", list(secret)), ("rules", list(text)),
     ])
 
-    private init(_ form: ClusterSetting.Form) {
-        switch form {
+    private init(_ setting: ClusterSetting) {
+        switch setting.form {
         case .flag: self = .flag
         case .choice: self = .text
-        case .number: self = .number
+        case .number: self = setting.name.hasSuffix("_ms") ? .milliseconds : .number
         }
     }
 
     /// The flag that YAML 1.1 makes of a word without quotes; nil if it makes none.
     static func flag(of word: String) -> Bool? {
-        let word = word.lowercased()
-        if ["true", "yes", "on"].contains(word) { return true }
-        return ["false", "no", "off"].contains(word) ? false : nil
+        word.allSatisfy(\.isLetter) ? try? BooleanText.value(word) : nil
     }
 
     /// Whether a word without quotes is null.
@@ -72,8 +74,16 @@ struct SchemaReader {
         switch (schema, node.content) {
         case (.nullable, .scalar(let word, true)) where FileSchema.isNull(word): return .null
         case (.nullable(let inner), _): return try read(node, as: inner, at: path)
-        case (.flag, .scalar(let word, true)):
-            if let flag = Bool(word) { return .flag(flag) }
+        case (.flag, .scalar(let word, _)):
+            if let flag = try? BooleanText.value(word) { return .flag(flag) }
+        case (.milliseconds, .scalar(let word, _)):
+            // As for a number, because some readers take 010 for 8.
+            if let number = Int64(word), String(number) != word { break }
+            do { return .number(try DurationText.milliseconds(word)) } catch {
+                throw Self.fault("must be a duration", at: path, node.line, hint: "\(error)")
+            }
+        case (.cron, _):
+            return .text(CronLine.normalized(try read(node, as: .text, at: path).text ?? ""))
         case (.number, .scalar(let word, true)):
             // Some readers take 010 for 8.
             if let number = Int64(word), String(number) == word { return .number(number) }
@@ -138,9 +148,11 @@ struct SchemaReader {
 extension FileSchema {
     fileprivate var expectation: (message: String, hint: String) {
         switch self {
-        case .flag: ("must be true or false", "write true or false without quotes")
+        case .flag: ("must be true or false", "write true or false")
         case .number: ("must be a whole number", "write digits only, without quotes or a unit")
-        case .text: ("must be a string", "put the text in quotes")
+        case .milliseconds:
+            ("must be a duration", "write milliseconds without leading zeros, or add a unit")
+        case .text, .cron: ("must be a string", "put the text in quotes")
         case .secret:
             (
                 """

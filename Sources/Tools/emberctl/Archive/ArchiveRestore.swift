@@ -16,20 +16,19 @@ struct ArchiveRestore: ParsableArguments {
 
         /// - Parameter now: In Unix milliseconds.
         init(_ text: String, now: Int64) throws {
-            let words = text.split(separator: " ")
+            let words = text.split(whereSeparator: \.isWhitespace)
             if text == "latest" {
                 self = .latest
             } else if text == "latest-per-shard" {
                 self = .latestPerShard
-            } else if words.count == 2, words[1] == "ago",
-                let span = TimeSpan(argument: String(words[0])), span.duration.milliseconds < now
-            {
-                self = .time(now - Int64(span.duration.milliseconds))
-            } else if let time = RFC3339.milliseconds(text) {
-                self = .time(time)
+            } else if words.last?.lowercased() == "ago" {
+                let age = try DurationText.duration(words.dropLast().joined(separator: " "))
+                guard age.wholeMilliseconds < now else { throw ValueError("that is before 1970") }
+                self = .time(now - age.wholeMilliseconds)
             } else {
-                throw ValidationError(
-                    "expected a time with a time zone (2026-10-02T09:14:05Z), '10m ago' or latest")
+                do { self = .time(try TimeText.milliseconds(text)) } catch {
+                    throw ValueError("expected a time, 'DURATION ago' or latest; \(error)")
+                }
             }
         }
 

@@ -95,6 +95,28 @@ struct ConfigCommand: ParsableCommand {
         value == "" ? "''" : value ?? "unset"
     }
 
+    /// Reads the text as the type of the setting's present value. So a choice stays a string even
+    /// if it looks like a number, as in voters=5.
+    static func value(
+        _ text: String, of name: String, like present: SettingValue?
+    ) throws -> SettingValue {
+        do throws(ValueError) {
+            switch present {
+            case .flag?: return .flag(try BooleanText.value(text))
+            case .number? where name.hasSuffix("_ms"):
+                return .number(try DurationText.milliseconds(text))
+            case .number?:
+                guard let number = Int64(text) else { throw ValueError("write a whole number") }
+                return .number(number)
+            case .text?, .parameters?, nil: return .text(text)
+            }
+        } catch {
+            throw CommandError(
+                "'\(text.excerpt())' is not a valid value for \(name)", hint: "\(error)",
+                status: .usage)
+        }
+    }
+
     /// - Parameter wanted: A nil value removes a parameter.
     private static func update(
         _ wanted: [String: String?], _ change: ChangeOptions, _ options: GlobalOptions
@@ -113,15 +135,14 @@ struct ConfigCommand: ParsableCommand {
                         "\(name) cannot be unset",
                         hint: "change it with 'emberctl config set \(name)=VALUE'", status: .usage)
                 }
-                body[name] = SettingValue(text)
-                // A choice is a string even if it looks like a number, as in voters=5.
-                if case .text? = present[name] { body[name] = .text(text) }
+                body[name] = try value(text, of: name, like: present[name])
             } else {
                 parameters.updateValue(text, forKey: name)
             }
             let old = present.flattened[name]?.description
-            guard old != text else { continue }
-            steps.append("change \(name) from \(shown(old)) to \(shown(text))")
+            let new = body[name]?.description ?? text
+            guard old != new else { continue }
+            steps.append("change \(name) from \(shown(old)) to \(shown(new))")
         }
         if !parameters.isEmpty { body["parameters"] = .parameters(parameters) }
         var update = Change(try APIRequest("PATCH", path, json: body))

@@ -107,8 +107,8 @@ struct MoveOptions: ParsableArguments {
             The maximum bytes per second that each shard sends, such as 20mb; 0 means unlimited. \
             As in Redis, 1k is 1,000 bytes and 1kb is 1,024.
             """,
-            valueName: "bytes"))
-    var rate: ByteCount?
+            valueName: "bytes"), transform: ByteRate.parse)
+    var rate: ByteRate?
 
     @Option(
         help: ArgumentHelp(

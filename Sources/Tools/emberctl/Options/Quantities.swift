@@ -1,7 +1,7 @@
 import ArgumentParser
 import EmberCluster
 
-/// A duration on the command line: `500ms`, `30s`, `5m`, `2h` or `7d`.
+/// A duration on the command line. Its option has the value name `duration`.
 struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
     var duration: Duration
 
@@ -10,21 +10,33 @@ struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
     }
 
     init?(argument: String) {
-        let units = ["ms": 1, "s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000]
-        guard let milliseconds = scaled(argument, by: units) else { return nil }
-        duration = .milliseconds(milliseconds)
+        guard let duration = try? DurationText.duration(argument) else { return nil }
+        self.duration = duration
     }
 
     var defaultValueDescription: String { Format.duration(duration) }
+
+    /// Why the argument parser has refused a duration; nil if its message is about something else.
+    /// That parser gives ``init(argument:)`` no way to state a reason.
+    static func fault(in message: Substring) -> ValueError? {
+        guard let match = message.wholeMatch(of: /The value '(.*)' is invalid for '.*<duration>'/)
+        else { return nil }
+        do { _ = try DurationText.duration(match.1) } catch { return error }
+        return nil
+    }
 }
 
-/// A number of bytes on the command line: `4096`, `500k`, `20mb` or `1GiB`. At most 2^50.
-struct ByteCount: ExpressibleByArgument, Hashable, Sendable {
+/// The highest rate, so that sums of rates cannot overflow.
+private let rateLimit = 1 << 50
+
+/// Bytes per second on the command line.
+struct ByteRate: Hashable, Sendable {
     var bytes: Int
 
-    init?(argument: String) {
-        guard let bytes = Int(sizeOption: argument), bytes <= 1 << 50 else { return nil }
-        self.bytes = bytes
+    @Sendable static func parse(_ text: String) throws -> Self {
+        let bytes = try SizeText.bytesPerSecond(text)
+        guard bytes <= rateLimit else { throw ValueError("the rate must be at most 1PiB") }
+        return Self(bytes: bytes)
     }
 }
 
@@ -33,16 +45,7 @@ struct KeyRate: ExpressibleByArgument, Hashable, Sendable {
     var count: UInt64
 
     init?(argument: String) {
-        guard let count = scaled(argument, by: ["": 1]) else { return nil }
-        self.count = UInt64(count)
+        guard let count = UInt64(argument), count <= rateLimit else { return nil }
+        self.count = count
     }
-}
-
-/// A whole number times its unit. Nil beyond 2^50, so that sums of such values cannot overflow.
-private func scaled(_ text: String, by units: [String: Int]) -> Int? {
-    let digits = text.prefix { $0.isASCII && $0.isNumber }
-    guard let number = Int(digits), let unit = units[text.dropFirst(digits.count).lowercased()],
-        number <= (1 << 50) / unit
-    else { return nil }
-    return number * unit
 }
