@@ -398,7 +398,7 @@ import Testing
         #expect(read(base + ["1048576"]).settings.resp.heldInputLimit == 1 << 20)
         #expect(read(base + ["1024mb"]).settings.resp.heldInputLimit == 1 << 30)
         // With 0, which means no limit elsewhere, every transaction would fail.
-        for text in ["0", "256", "1025mb", "-1", "+1", ""] {
+        for text in ["0", "256", "1025mb"] {
             #expect(
                 read(base + [text]).problems
                     == ["--client-buffer-limit: '\(text)' is not a size from 1mb to 1gb"])
@@ -406,6 +406,21 @@ import Testing
         #expect(
             read(base + ["8mb", "--max-memory-clients", "7mb"]).problems
                 == ["--max-memory-clients must be at least --client-buffer-limit"])
+    }
+
+    @Test func `options take the spellings of other tools, and say why they refuse one`() {
+        let base = ["--data-dir", "/tmp/d"]
+        let good = read(base + ["--max-memory", "1.5Gi", "--lease-ms", "2s", "--scripts", "False"])
+        #expect(good.problems == [] && good.settings.resp.memoryLimit == 3 << 29)
+        #expect(good.settings.engine.leaseLength == .seconds(2))
+        #expect(!good.settings.resp.scripts.isEnabled)
+        for (option, text, cause) in [
+            ("--client-buffer-limit", "-1", "negative"), ("--client-buffer-limit", "+1", "KiB"),
+            ("--client-buffer-limit", "", "KiB"), ("--max-memory", "1,5gb", "comma"),
+            ("--lease-ms", "1M", "minutes or months"), ("--lease-ms", "1h", "200 to 120000"),
+        ] {
+            #expect(read(base + [option, text]).problems.map { $0.contains(cause) } == [true])
+        }
     }
 
     @Test func `a number is taken up to its limits, and has no sign`() {

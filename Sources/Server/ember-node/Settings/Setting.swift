@@ -54,31 +54,20 @@ struct SettingType<Value> {
     /// Adds a sentence for each fault. The caller puts the origin of the text before it.
     let parse: (_ text: String, _ problems: inout [String]) -> Value?
 
-    /// - Parameter refusal: Follows the text in the sentence for a value that `parse` refuses.
+    /// - Parameter refusal: Follows the text in the sentence for a value that `parse` refuses. If
+    ///   `parse` throws, its error ends the sentence.
     fileprivate static func simple(
         _ unit: String, limits: String? = nil, refusal: String,
-        show: @escaping (Value) -> String?, parse: @escaping (String) -> Value?
+        show: @escaping (Value) -> String?, parse: @escaping (String) throws -> Value?
     ) -> Self {
         Self(unit: unit, limits: limits, show: show) { text, problems in
-            if let value = parse(text) { return value }
-            problems.append("'\(text)' \(refusal)")
+            do {
+                if let value = try parse(text) { return value }
+                problems.append("'\(text.excerpt())' \(refusal)")
+            } catch {
+                problems.append("'\(text.excerpt())' \(refusal): \(error)")
+            }
             return nil
-        }
-    }
-
-    /// A whole number without a sign, which the field holds in another unit.
-    fileprivate static func scaled(
-        _ unit: String, _ range: ClosedRange<Int>, value: @escaping (Int) -> Value,
-        number: @escaping (Value) -> Int
-    ) -> Self {
-        let limits = "\(range.lowerBound) to \(range.upperBound)"
-        return simple(unit, limits: limits, refusal: "is not a number from \(limits)") {
-            String(number($0))
-        } parse: { text in
-            guard text.utf8.allSatisfy({ (0x30...0x39).contains($0) }), let number = Int(text),
-                range.contains(number)
-            else { return nil }
-            return value(number)
         }
     }
 
@@ -112,24 +101,36 @@ extension SettingType where Value: Equatable & CaseIterable & RawRepresentable<S
 
 extension SettingType<Bool> {
     static var flag: Self {
-        choice([("yes", true), ("no", false)], refusal: "is neither yes nor no")
+        simple("yes|no", refusal: "is neither yes nor no") {
+            $0 ? "yes" : "no"
+        } parse: { text in
+            try BooleanText.value(text)
+        }
     }
 }
 
 extension SettingType<Int> {
+    /// A whole number without a sign.
     static func number(_ range: ClosedRange<Int>, unit: String = "COUNT") -> Self {
-        scaled(unit, range, value: { $0 }, number: { $0 })
+        let limits = "\(range.lowerBound) to \(range.upperBound)"
+        return simple(unit, limits: limits, refusal: "is not a number from \(limits)") {
+            String($0)
+        } parse: { text in
+            guard text.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else { return nil }
+            return Int(text).flatMap { range.contains($0) ? $0 : nil }
+        }
     }
 
     static func port(from lowest: Int) -> Self { number(lowest...65_535, unit: "PORT") }
 
-    /// Bytes, also with a unit as Redis writes it. The text shows whole mebibytes.
+    /// Bytes, also with a unit. The text shows whole mebibytes.
     static func bytes(_ range: ClosedRange<Int>) -> Self {
         let limits = "\(range.lowerBound >> 20)mb to \(range.upperBound >> 30)gb"
         return simple("BYTES", limits: limits, refusal: "is not a size from \(limits)") {
             $0.isMultiple(of: 1 << 20) ? "\($0 >> 20)mb" : "\($0)"
         } parse: { text in
-            Int(sizeOption: text).flatMap { range.contains($0) ? $0 : nil }
+            let bytes = try SizeText.bytes(text)
+            return range.contains(bytes) ? bytes : nil
         }
     }
 }
@@ -140,9 +141,9 @@ extension SettingType<Int?> {
         let limits =
             "0, or \(range.lowerBound) to \(range.upperBound); accepts units, such as 512mb or 4gb"
         return Self(unit: "BYTES", limits: limits, show: { $0.map { "\($0)" } }) { text, problems in
-            guard let bytes = Int(sizeOption: text) else {
-                problems.append(
-                    "'\(text)' is not a size; use a whole number with kb, mb or gb, such as 1536mb")
+            let bytes: Int
+            do { bytes = try SizeText.bytes(text) } catch {
+                problems.append("'\(text.excerpt())' is not a size: \(error)")
                 return .none
             }
             let digits = String(bytes)
@@ -161,9 +162,14 @@ extension SettingType<Int?> {
 
 extension SettingType<Duration> {
     static func milliseconds(_ range: ClosedRange<Int>) -> Self {
-        scaled(
-            "MILLISECONDS", range, value: { .milliseconds($0) },
-            number: { Int($0.wholeMilliseconds) })
+        let limits = "\(range.lowerBound) to \(range.upperBound)"
+        let refusal = "is not a duration from \(limits) milliseconds"
+        return simple("MILLISECONDS", limits: limits, refusal: refusal) {
+            String($0.wholeMilliseconds)
+        } parse: { text in
+            let count = Int(try DurationText.milliseconds(text))
+            return range.contains(count) ? .milliseconds(count) : nil
+        }
     }
 }
 
