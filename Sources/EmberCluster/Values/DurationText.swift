@@ -137,7 +137,8 @@ package enum DurationText {
                 continue
             }
             let letters =
-                isTime ? [("Hh", hour), ("Mm", minute), ("Ss", second)] : [("Ww", 7 * day), ("Dd", day)]
+                isTime
+                ? [("Hh", hour), ("Mm", minute), ("Ss", second)] : [("Ww", 7 * day), ("Dd", day)]
             guard let unit = letters.first(where: { scanner.take(oneOf: $0.0) }) else {
                 throw malformed
             }

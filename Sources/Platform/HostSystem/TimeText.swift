@@ -50,7 +50,8 @@ package struct TimeText {
         var scanner = start
         let isMarked = scanner.take(oneOf: "@")
         let whole = scanner.digits()
-        let fraction = scanner.hasDigit(after: ".") && scanner.take(oneOf: ".") ? scanner.digits() : ""
+        let fraction =
+            scanner.hasDigit(after: ".") && scanner.take(oneOf: ".") ? scanner.digits() : ""
         guard !whole.isEmpty, scanner.isAtEnd else { return nil }
         if isMarked {
             guard whole.count <= 11 else { throw malformed }
@@ -89,7 +90,8 @@ package struct TimeText {
 
     private mutating func readDate(year: String) throws(ValueError) {
         guard year.count == 4 else {
-            throw ValueError("the order of day and month is ambiguous; write the date as YYYY-MM-DD")
+            throw ValueError(
+                "the order of day and month is ambiguous; write the date as YYYY-MM-DD")
         }
         try set(.year, year, widths: [4])
         for field in [Field.month, .day] {

@@ -33,11 +33,24 @@ private enum Consistency: String, CaseIterable {
         #expect(query.bytes("key") == [0x6B])
     }
 
+    @Test func `the error for a duration names only values that are accepted`() throws {
+        let query = try request(("wait", "60"), ("most", "1m"), ("iso", "PT1M"), ("on", "True"))
+            .query("wait", "most", "iso", "on")
+        let range = Duration.zero ... .seconds(60)
+        let problem = #expect(throws: Problem.self) { try query.duration("wait", in: range) }
+        #expect(
+            problem?.fieldErrors.map(\.message) == [
+                "must be a duration from 0s to 1m: a number has no unit; add ms, s, m, h, d or w"
+            ])
+        for name in ["most", "iso"] { #expect(try query.duration(name, in: range) == .seconds(60)) }
+        #expect(try query.flag("on"))
+    }
+
     @Test func `each misuse names its parameter`() throws {
         let query = try request(
             ("n", "16384"), ("m", "x"), ("wait", "30"), ("long", "2h"),
             ("huge", "99999999999999999s"),
-            ("flag", "yes"), ("mode", "weak")
+            ("flag", "maybe"), ("mode", "weak")
         ).query("n", "m", "wait", "long", "huge", "flag", "mode")
         let misuses: [(String, () throws -> Void)] = [
             ("n", { _ = try query.integer("n", in: 0...16_383) }),

@@ -410,10 +410,10 @@ import Testing
 
     @Test func `options take the spellings of other tools, and say why they refuse one`() {
         let base = ["--data-dir", "/tmp/d"]
-        let good = read(base + ["--max-memory", "1.5Gi", "--lease-ms", "2s", "--scripts", "False"])
+        let good = read(base + ["--max-memory", "1.5Gi", "--lease-ms", "2s", "--witness", "Off"])
         #expect(good.problems == [] && good.settings.resp.memoryLimit == 3 << 29)
         #expect(good.settings.engine.leaseLength == .seconds(2))
-        #expect(!good.settings.resp.scripts.isEnabled)
+        #expect(!good.settings.hasWitness)
         for (option, text, cause) in [
             ("--client-buffer-limit", "-1", "negative"), ("--client-buffer-limit", "+1", "KiB"),
             ("--client-buffer-limit", "", "KiB"), ("--max-memory", "1,5gb", "comma"),

@@ -1,4 +1,5 @@
 import APIDocuments
+import ArgumentParser
 import EmberCluster
 import Testing
 
@@ -10,7 +11,9 @@ import Testing
             ["keys", "expire", "session:*", "--ttl", "1M"],
             ["backup", "schedule", "set", "nightly", "@daily", "--keep-for", "12M"],
         ] {
-            let error = try #require(throws: (any Error).self) { try Emberctl.parseAsRoot(arguments) }
+            let error = try #require(throws: (any Error).self) {
+                try Emberctl.parseAsRoot(arguments)
+            }
             let fault = TimeSpan.fault(in: Emberctl.message(for: error)[...])
             #expect(fault?.description.contains("write m for minutes") == true)
         }

@@ -40,24 +40,17 @@ package struct QueryParameters: Sendable {
         return value
     }
 
-    /// `?name`, `?name=true` and `?name=1` are true; `false`, `0` and absence are false.
+    /// `?name` without a value is true, and absence is false.
     package func flag(_ name: String) throws(Problem) -> Bool {
-        switch try text(name) {
-        case nil, "false", "0": return false
-        case "", "true", "1": return true
-        default: throw Problem(parameter: name, "must be true or false")
-        }
+        guard let text = try text(name) else { return false }
+        return text.isEmpty ? true : try text.flag(at: name)
     }
 
-    /// A whole number and a unit: `250ms`, `30s`, `5m`, `1h`.
+    /// A duration in `range`, such as `250ms` or `1m30s`.
     package func duration(
         _ name: String, in range: ClosedRange<Duration>
     ) throws(Problem) -> Duration? {
-        guard let text = try text(name) else { return nil }
-        guard let value = Duration(queryText: text) else {
-            throw Problem(parameter: name, "must be a number with a unit, as in 250ms, 30s or 5m")
-        }
-        return try value.limited(to: range, at: name)
+        try text(name)?.duration(in: range, at: name)
     }
 
     /// One of the raw values of an enum.
@@ -157,21 +150,5 @@ extension FixedWidthInteger {
             text.utf8.first != 0x30 || text.utf8.count == 1
         else { return nil }
         self.init(text)
-    }
-}
-
-extension Duration {
-    fileprivate init?(queryText text: String) {
-        let digits = text.prefix { $0.isASCII && $0.isNumber }
-        guard let count = Int64(digits) else { return nil }
-        // Longer than any range that is asked for, and far from overflow.
-        guard count <= 1_000_000_000 else { return nil }
-        switch text.dropFirst(digits.count) {
-        case "ms": self = .milliseconds(count)
-        case "s": self = .seconds(count)
-        case "m": self = .seconds(count * 60)
-        case "h": self = .seconds(count * 3600)
-        default: return nil
-        }
     }
 }

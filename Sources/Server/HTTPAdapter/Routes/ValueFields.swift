@@ -14,7 +14,8 @@ extension String {
         }
     }
 
-    func duration(in range: ClosedRange<Duration>, at location: String) throws(Problem) -> Duration {
+    func duration(in range: ClosedRange<Duration>, at location: String) throws(Problem) -> Duration
+    {
         let limits = [range.lowerBound, range.upperBound].map(DurationText.string)
         let fault = "must be a duration from \(limits[0]) to \(limits[1])"
         let duration: Duration

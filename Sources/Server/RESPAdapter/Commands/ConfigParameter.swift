@@ -141,7 +141,10 @@ struct ConfigParameter: Sendable {
             return user?.passwordHashes.isEmpty == false ? hiddenPassword : ""
         },
         .fixed("tcp-backlog") { "\($0.settings.backlog)" },
-        .number(["tcp-keepalive"], 0...Int(Int32.max), timeUnit: .seconds(1), inForce: { min($0, KeepAlive.secondsMax) }) {
+        .number(
+            ["tcp-keepalive"], 0...Int(Int32.max), timeUnit: .seconds(1),
+            inForce: { min($0, KeepAlive.secondsMax) }
+        ) {
             $0.keepAlive.seconds
         } set: {
             $0.keepAlive.change(to: $1, for: $0.registry)

@@ -98,7 +98,8 @@ extension ConfigParameter {
                     "Invalid client class specified in buffer limit configuration.")
             }
             guard let hard = try? SizeText.bytes(words[start + 1]),
-                let soft = try? SizeText.bytes(words[start + 2]), let seconds = Int(words[start + 3]),
+                let soft = try? SizeText.bytes(words[start + 2]),
+                let seconds = Int(words[start + 3]),
                 seconds >= 0
             else {
                 throw ParameterError(

@@ -52,7 +52,9 @@ enum ScriptCommands {
     ]
 
     static let parameters: [ConfigParameter] = [
-        .number(["busy-reply-threshold", "lua-time-limit"], 0...Int.max, timeUnit: .milliseconds(1)) {
+        .number(
+            ["busy-reply-threshold", "lua-time-limit"], 0...Int.max, timeUnit: .milliseconds(1)
+        ) {
             $0.scripts.settings.busyMilliseconds
         } set: {
             $0.scripts.settings.busyMilliseconds = $1

@@ -29,7 +29,8 @@ indirect enum FileSchema: Sendable {
 
     private static let spec = fields([
         ("shards", nullable(number)), ("replicas_per_shard", number), ("failure_domain", text),
-        ("preferred_zones", list(text)), ("repair_wait_ms", milliseconds), ("hold_ms", milliseconds),
+        ("preferred_zones", list(text)), ("repair_wait_ms", milliseconds),
+        ("hold_ms", milliseconds),
         (
             "balance",
             fields([("measure", text), ("threshold_percent", number), ("window_ms", milliseconds)])
