@@ -200,7 +200,7 @@ final class TrustList: @unchecked Sendable {
             for certificate in file.certificates {
                 // A removed certificate is distrusted also in a chain that leads to another CA.
                 let code = certificate.text.withDatum {
-                    certificate.vouches(forClients: forClients)
+                    certificate.isTrusted(forClients: forClients)
                         ? gnutls_x509_trust_list_add_trust_mem(
                             handle, $0, nil, GNUTLS_X509_FMT_PEM, 0, 0)
                         : gnutls_x509_trust_list_remove_trust_mem(handle, $0, GNUTLS_X509_FMT_PEM)

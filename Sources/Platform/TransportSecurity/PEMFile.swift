@@ -45,7 +45,7 @@ struct PEMFile {
 
     /// The certificates that may verify clients, or servers, as PEM.
     func authorities(forClients: Bool) -> [UInt8] {
-        certificates.filter { $0.vouches(forClients: forClients) }.flatMap(\.text)
+        certificates.filter { $0.isTrusted(forClients: forClients) }.flatMap(\.text)
     }
 
     /// SHA-256 of the file.

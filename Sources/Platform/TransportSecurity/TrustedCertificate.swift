@@ -6,7 +6,7 @@
 
 internal import CGnuTLS
 
-/// A certificate, and the uses for which it may vouch as a CA.
+/// A certificate, and the uses for which it is trusted as a CA.
 struct TrustedCertificate {
     private typealias Element = (tag: UInt8, content: ArraySlice<UInt8>, whole: ArraySlice<UInt8>)
 
@@ -41,7 +41,7 @@ struct TrustedCertificate {
     }
 
     /// Whether certificates of clients, or of servers, may be verified with it.
-    func vouches(forClients: Bool) -> Bool {
+    func isTrusted(forClients: Bool) -> Bool {
         // anyExtendedKeyUsage, and id-kp-clientAuth or id-kp-serverAuth (RFC 5280, 4.2.1.12).
         let uses: [[UInt8]] = [
             [0x55, 0x1D, 0x25, 0], [0x2B, 6, 1, 5, 5, 7, 3, forClients ? 2 : 1],

@@ -61,11 +61,11 @@ import Testing
             var random = SplitMix64(seed: seed)
             let secret = randomSecret(using: &random)
             let hidden = Self.invisible.dropFirst().randomElement(using: &random)!
-            let place = [0, 16, 32].randomElement(using: &random)!
-            let text = String(secret.prefix(place)) + hidden + secret.dropFirst(place)
+            let offset = [0, 16, 32].randomElement(using: &random)!
+            let text = String(secret.prefix(offset)) + hidden + secret.dropFirst(offset)
             do throws(SecretFault) {
                 let found = try SecretText.single(in: text, of: kind)
-                #expect(found == secret && place != 16, "seed \(seed)")
+                #expect(found == secret && offset != 16, "seed \(seed)")
             } catch {
                 #expect(error.cause == .invisible(hidden.unicodeScalars.first!), "seed \(seed)")
                 #expect(!error.description.contains(secret.prefix(8)), "seed \(seed)")

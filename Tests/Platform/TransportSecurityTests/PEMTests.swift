@@ -44,7 +44,9 @@ import Testing
     }
 
     @Test func `nothing around the blocks changes the certificates or the key`() throws {
-        let (leaf, root, key) = try (text(pair.certificate), text(ca.file), text(pair.key))
+        let leaf = try text(pair.certificate)
+        let root = try text(ca.file)
+        let key = try text(pair.key)
         let clean = try Certificates(pem: leaf + root)
         let disabled = root.split(separator: "\n").map { "# \($0)\n" }.joined()
         let parameters = try text(openssl("ecparam -name prime256v1"))
@@ -69,7 +71,7 @@ import Testing
         ("-addtrust clientAuth", false, true), ("-addreject serverAuth", false, true),
         ("-addtrust anyExtendedKeyUsage", true, true), ("-addtrust emailProtection", false, false),
     ])
-    func `a trusted certificate vouches for the uses that it names`(
+    func `a trusted certificate is trusted for the uses that it names`(
         options: String, servers: Bool, clients: Bool
     ) throws {
         let path = try openssl("x509 -in \(ca.file) \(options)")
