@@ -69,6 +69,7 @@ import Testing
         [translated](../from-redis.md#translate-your-configuration).
         Write paths in full, because the node refuses a path that begins with `~` or `$`.
         Whitespace around the value of a variable is ignored.
+        Sizes, durations and Booleans take [the common spellings](values.md).
         If a setting is invalid, the node prints the errors and exits with status 64.
         An unknown environment variable only causes a warning.
         `ember-node --help` also lists the options that are not settings, such as `--repair-keys`.
