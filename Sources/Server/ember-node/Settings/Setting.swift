@@ -198,12 +198,11 @@ extension SettingType<String> {
     }
 
     static func label(of kind: String) -> Self {
-        let limits = "up to \(ClusterNode.zoneByteLimit) visible ASCII characters"
+        let limits = ClusterNode.labelRule
         return simple("LABEL", limits: limits, refusal: "is not a \(kind); use \(limits)") {
             $0
         } parse: { text in
-            let isVisible = text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
-            return isVisible && text.utf8.count <= ClusterNode.zoneByteLimit ? text : nil
+            ClusterNode.isLabel(text) ? text : nil
         }
     }
 }

@@ -135,13 +135,13 @@ struct SchemaReader {
         let hint =
             keys.closest(to: key).map { "did you mean '\($0)'?" }
             ?? "valid names: \(keys.joined(separator: ", "))"
-        throw fault("contains the unknown key '\(key)'", at: path, line, hint: hint)
+        throw fault("contains the unknown key '\(key.excerpt())'", at: path, line, hint: hint)
     }
 
     private static func fault(
         _ message: String, at path: FileValue.Path, _ line: Int, hint: String
     ) -> FileError {
-        let name = path.isEmpty ? "the file" : path.joined(separator: ".")
+        let name = path.isEmpty ? "the file" : path.map { $0.excerpt() }.joined(separator: ".")
         return FileError(line: line, message: "\(name) \(message)", hint: hint)
     }
 }
