@@ -6,7 +6,7 @@ package enum FreeMemory {
     /// in the cache count as free. It is 0 if the kernel does not say.
     package static func byteCount(below root: String = "") -> Int {
         let kibibytes = number(after: "MemAvailable:", in: root + "/proc/meminfo") ?? 0
-        var free = KernelFigure.byteCount(kibibytes, of: 1_024)
+        var free = KernelSize.byteCount(kibibytes, of: 1_024)
         for line in lines(of: root + "/proc/self/cgroup") {
             let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
             guard fields.count == 3, fields[1].isEmpty || fields[1] == "memory" else { continue }
@@ -41,7 +41,7 @@ package enum FreeMemory {
 
     /// Nil for a word such as `max`. Without a limit, version 1 of control groups has 2^63 - 4096.
     private static func number(_ word: Substring) -> Int? {
-        UInt64(word).map { KernelFigure.byteCount($0) }
+        UInt64(word).map { KernelSize.byteCount($0) }
     }
 
     private static func lines(of path: String) -> [Substring] {

@@ -30,7 +30,7 @@ import Testing
             try write("4:memory:/\n", to: "/proc/self/cgroup")
             try write("\(Int.max - 4_095)\n", to: "/sys/fs/cgroup/memory/memory.limit_in_bytes")
             try write("5\n", to: "/sys/fs/cgroup/memory/memory.usage_in_bytes")
-            #expect(FreeMemory.byteCount(below: root) == KernelFigure.byteLimit - 5)
+            #expect(FreeMemory.byteCount(below: root) == KernelSize.byteLimit - 5)
         }
     }
 }

@@ -45,11 +45,11 @@ struct CursorFormat {
     func resume(_ given: UInt64, into reply: inout ReplyWriter) -> ScanPosition? {
         let cursor = given & (1 << Self.bitCount - 1)
         let rank = Int(cursor & (1 << positionShift - 1))
-        let place = cursor & (1 << skipShift - 1)
+        let location = cursor & (1 << skipShift - 1)
         let skips = cursor >> skipShift & Self.skipLimit
-        let tableCursor = UInt32(place >> positionShift)
+        let tableCursor = UInt32(location >> positionShift)
         // The start of a table is the same in every order.
-        if tableCursor == 0 || cursor - place - skips << skipShift == fingerprint {
+        if tableCursor == 0 || cursor - location - skips << skipShift == fingerprint {
             return ScanPosition(rank: rank, tableCursor: tableCursor)
         }
         guard skips < Self.skipLimit else { return ScanPosition(rank: rank, tableCursor: 0) }

@@ -23,7 +23,7 @@ enum ProcessMetrics {
     }()
 
     /// The memory of the machine in bytes, whatever a container may use of it.
-    static var systemBytes: Int { KernelFigure.byteCount(pages: sysconf(Int32(_SC_PHYS_PAGES))) }
+    static var systemBytes: Int { KernelSize.byteCount(pages: sysconf(Int32(_SC_PHYS_PAGES))) }
 
     /// Resident memory in bytes; 0 when `/proc` cannot be read.
     static var residentBytes: Int {
@@ -35,7 +35,7 @@ enum ProcessMetrics {
         }
         let fields = text.split(separator: UInt8(ascii: " "))
         guard fields.count > 1 else { return 0 }
-        return KernelFigure.byteCount(pages: Int(String(decoding: fields[1], as: UTF8.self)) ?? 0)
+        return KernelSize.byteCount(pages: Int(String(decoding: fields[1], as: UTF8.self)) ?? 0)
     }
 
     /// Whose processor time is meant, with the numbers of `getrusage`.

@@ -64,7 +64,7 @@ private struct ProcessStatus {
         return ProcessStatus(
             cpuSeconds: (Double(fields[11]) + Double(fields[12])) / ticks, threads: fields[17],
             virtualBytes: fields[20],
-            residentBytes: KernelFigure.byteCount(pages: fields[21]),
+            residentBytes: KernelSize.byteCount(pages: fields[21]),
             startSeconds: bootSeconds.map { $0 + Double(fields[19]) / ticks })
     }
 

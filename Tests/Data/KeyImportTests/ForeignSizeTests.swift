@@ -4,7 +4,7 @@ import Testing
 @testable import KeyImport
 
 /// The sizes in another server's `INFO` may be any numbers.
-@Suite struct ForeignFigureTests {
+@Suite struct ForeignSizeTests {
     private let address = ImportAddress(host: "s", port: 1)
 
     @Test(arguments: [

@@ -3,7 +3,7 @@ import Testing
 @testable import emberctl
 
 /// `emberctl` shows any number that a reply can hold.
-@Suite struct ExtremeFigureTests {
+@Suite struct ExtremeNumberTests {
     @Test func `the longest durations are shown`() {
         #expect(Format.duration(.milliseconds(Int64.max)) == "106751991167d07h")
         #expect(Format.duration(.seconds(Int64.max / 1_000 + 1)) == "106751991167d07h")

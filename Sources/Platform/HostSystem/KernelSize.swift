@@ -4,7 +4,7 @@
 internal import Glibc
 
 /// Bounds a size from the kernel, so that arithmetic on it cannot overflow.
-package enum KernelFigure {
+package enum KernelSize {
     /// 64 PiB. No node uses that much, and a hundred such sizes still have a sum.
     package static let byteLimit = 1 << 56
 
@@ -22,7 +22,7 @@ package enum KernelFigure {
     }
 }
 
-/// The bytes of a file system: `0 <= available <= total <= KernelFigure.byteLimit`.
+/// The bytes of a file system: `0 <= available <= total <= KernelSize.byteLimit`.
 ///
 /// Network and FUSE file systems make their figures up. Amazon EFS reports 8 EiB.
 package struct VolumeSpace: Hashable, Sendable {
@@ -32,8 +32,8 @@ package struct VolumeSpace: Hashable, Sendable {
     /// Nil if the file system reports no size, as FUSE does by default. It is not full then.
     package init?(availableBlocks: UInt, totalBlocks: UInt, blockSize: UInt) {
         let unit = Int(clamping: blockSize)
-        total = KernelFigure.byteCount(totalBlocks, of: unit)
-        available = min(total, KernelFigure.byteCount(availableBlocks, of: unit))
+        total = KernelSize.byteCount(totalBlocks, of: unit)
+        available = min(total, KernelSize.byteCount(availableBlocks, of: unit))
         if total == 0 { return nil }
     }
 

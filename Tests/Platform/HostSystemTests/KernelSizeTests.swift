@@ -1,17 +1,17 @@
 import HostSystem
 import Testing
 
-@Suite struct KernelFigureTests {
-    private let limit = KernelFigure.byteLimit
+@Suite struct KernelSizeTests {
+    private let limit = KernelSize.byteLimit
 
     @Test func `a size is exact up to the limit, and never negative`() {
-        #expect(KernelFigure.byteCount(3, of: 4_096) == 12_288)
-        #expect(KernelFigure.byteCount(limit - 1) == limit - 1)
-        #expect(KernelFigure.byteCount(Int.max - 4_095) == limit)
-        #expect(KernelFigure.byteCount(UInt64.max, of: .max) == limit)
-        #expect(KernelFigure.byteCount(-1, of: -1) == 0)
-        #expect(KernelFigure.byteCount(pages: .max) == limit)
-        #expect(KernelFigure.byteCount(pages: -1) == 0)
+        #expect(KernelSize.byteCount(3, of: 4_096) == 12_288)
+        #expect(KernelSize.byteCount(limit - 1) == limit - 1)
+        #expect(KernelSize.byteCount(Int.max - 4_095) == limit)
+        #expect(KernelSize.byteCount(UInt64.max, of: .max) == limit)
+        #expect(KernelSize.byteCount(-1, of: -1) == 0)
+        #expect(KernelSize.byteCount(pages: .max) == limit)
+        #expect(KernelSize.byteCount(pages: -1) == 0)
     }
 
     /// Amazon EFS has blocks of 1 MiB, and reports 2^63 bytes or one block less.
