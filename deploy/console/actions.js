@@ -4,6 +4,7 @@
 // - `fields()`: the controls of its form. Their values, by name, go to the next two functions.
 // - `request(values)`: `{method, path, body}`.
 // - `command(values)`: the arguments of `emberctl` for the same step, if it has a command.
+// - `commandLine(values)`: in place of `command`, a whole line that a node has written.
 // - `refresh()`: reads what the request depends on, before each dry run.
 // - `confirmation`: the text of the button that confirms, if that is not the `label`.
 // - `verdict(plan, isRefused)`: an element above the steps. Any plan can then be confirmed.
@@ -190,7 +191,7 @@ export const addNode = () => ({
   command: ({ address }) => ["node", "add", address],
 });
 
-const addressField = () =>
+export const addressField = () =>
   field("Address", el("input", { name: "address", required: true, placeholder: "10.0.0.7:6379" }));
 
 export const removeNode = (id) => ({

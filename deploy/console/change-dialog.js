@@ -272,13 +272,14 @@ function commands(action, { values, change: { method, path, body } }, overrides)
   const { reason } = values;
   const flags = reason && !action.commandLacksReason ? ["--reason", reason] : [];
   flags.push(...overrides.flatMap((code) => ["--override", code]));
-  const emberctl = [
-    ["emberctl", ...(action.command?.(values) ?? [])],
-    ["--endpoints", location.origin, ...flags],
-  ].map((line) => line.map(quoted).join(" "));
+  const line = (words) => words.map(quoted).join(" ");
+  const command =
+    action.commandLine?.(values) ??
+    (action.command && line(["emberctl", ...action.command(values)]));
+  const emberctl = [command, line(["--endpoints", location.origin, ...flags])];
   const headers = reason ? { "X-Reason": reason } : {};
   return [
-    action.command && [
+    command && [
       el("h3", "Equivalent emberctl command"),
       commandBlock(emberctl.join(" \\\n  ")),
     ],

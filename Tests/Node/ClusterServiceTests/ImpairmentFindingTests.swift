@@ -22,8 +22,7 @@ import Testing
         #expect(findings(draft(node(1), .diskSlow).view).first?.remedy.contains("failover") == true)
         var replica = draft(node(3), .diskFull)
         replica.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
-        let leave = Finding.Command.request(
-            method: "PATCH", path: "/v1/nodes/\(node(3))", body: #"{"is_leaving": true}"#)
+        let leave = Remedy.markLeaving(node(3))
         #expect(findings(replica.view).map(\.commands.all) == [[leave]])
         replica.health[3] = .dead
         #expect(findings(replica.view) == [])
@@ -34,6 +33,9 @@ import Testing
         let finding = try #require(findings(view).first)
         #expect(finding.evidence.contains("has keys that its primary has lost"))
         #expect(finding.remedy.contains("unsafe failover") && finding.remedy.contains("discard"))
+        // Without the target, the failover would promote a replica that is empty.
+        let shard = try #require(view.state.nodes[node(3)]).shard
+        #expect(finding.commands.all == [.failOver(shard, .unsafe, to: node(3))])
         #expect(ClusterSummary(view).health == .degraded)
         #expect(draft(node(1), .primaryLostKeys).state.impairments.isEmpty)
     }

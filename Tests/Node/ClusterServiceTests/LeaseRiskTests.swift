@@ -17,7 +17,7 @@ import Testing
         let view = ViewDraft.three.view
         var rules = FindingRules(view, ClusterSummary(view), wallTime: 60_000)
         rules.answers = [answer(of: node(2), stall: 5_000)]
-        let checks = FindingRules.showChecks(of: node(2))
+        let checks = Remedy.showChecks(of: node(2))
         #expect(rules.findings(.leaseAtRisk).map(\.commands.all) == [[checks]])
     }
 
@@ -30,7 +30,7 @@ import Testing
         let found = try #require(rules.findings(.leaseRaised).first)
         #expect(found.evidence.contains("from 1500 ms to 10000 ms"))
         rules.answers = [answer(of: node(1), stall: 6_000), answer(of: node(2), stall: 5_500)]
-        let raise = Finding.Command.shell("emberctl config set max_lease_ms=18000")
+        let raise = Remedy.setLease(.seconds(18), isMaximum: true)
         #expect(rules.findings(.leaseAtRisk).map(\.commands.all) == [[raise]])
     }
 
@@ -40,7 +40,7 @@ import Testing
         var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 60_000)
         rules.answers = [answer(of: node(1), stall: 2_500)]
         let found = try #require(rules.findings(.leaseAtRisk).first)
-        #expect(found.commands.all == [FindingRules.showChecks(of: node(1))])
+        #expect(found.commands.all == [Remedy.showChecks(of: node(1))])
     }
 
     @Test func `one finding has the delays of the node that needs the longest lease`() throws {
@@ -51,7 +51,7 @@ import Testing
         try #require(found.count == 1)
         let delays = "stalls of 410 ms and round trips of 230 ms or more; the lease is 450 ms"
         #expect(found[0].evidence.contains(delays))
-        #expect(found[0].commands.all == [.shell("emberctl config set lease_ms=1250")])
+        #expect(found[0].commands.all == [.setLease(.milliseconds(1_250), isMaximum: false)])
         #expect(rules.findings(.nodeCheckFailed).isEmpty)
     }
 }

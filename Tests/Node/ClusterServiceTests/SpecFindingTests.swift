@@ -73,7 +73,7 @@ struct SpecFindingTests {
         let found = await findings(draft)
         #expect(found.map(\.id) == ["spec_blocked:cluster:\(draft.state.id):needs_nodes"])
         #expect(found.first?.evidence.hasSuffix("one more node in another zone") == true)
-        #expect(found.first?.commands.all == [FindingRules.addNode])
+        #expect(found.first?.commands.all == [Remedy.addNode])
     }
 
     @Test func `a replica that is down is a part of the blocker only after the wait`() async {
@@ -83,7 +83,7 @@ struct SpecFindingTests {
         let service = ClusterService(control)
         let early = await findings(of: service)
         #expect(early.map(\.code) == [.nodeDown])
-        #expect(early.first?.commands.all == [FindingRules.showPlan])
+        #expect(early.first?.commands.all == [Remedy.showPlan])
         #expect(control.published.plans.awaitsMember)
         control.advance(by: .seconds(30))
         let late = await findings(of: service)
@@ -94,10 +94,10 @@ struct SpecFindingTests {
     @Test func `a repair is left to the autopilot, or advised`() async {
         let automatic = await findings(cluster(replicas: [2, 1, 0]))
         #expect(automatic.map(\.code) == [.replicasMissing])
-        #expect(automatic.first?.commands.all == [FindingRules.showPlan])
+        #expect(automatic.first?.commands.all == [Remedy.showPlan])
         let advised = await findings(cluster(replicas: [2, 1, 0]) { $0.shapeMode = .advise })
         #expect(advised.map(\.code) == [.stepsAdvised])
-        #expect(advised.first?.commands.all.last == FindingRules.applyPlan)
+        #expect(advised.first?.commands.all.last == Remedy.applyPlan)
     }
 
     @Test func `a pause explains a repair that does not start`() async {
@@ -173,8 +173,7 @@ struct SpecFindingTests {
         draft.health[6] = .dead
         let found = await findings(draft)
         #expect(found.map(\.severity) == [.info])
-        let path = "/v1/maintenance_windows/\(id)"
-        #expect(found.first?.commands.all == [.request(method: "GET", path: path)])
+        #expect(found.first?.commands.all == [.showMaintenance(id)])
     }
 
     @Test func `the loss of a zone is one finding of bounded length`() async {
@@ -255,7 +254,7 @@ struct SpecFindingTests {
             code: .impairmentPersists, goal: goal, subject: "shard:\(shard(3))", message: "again")
         var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 10)
         rules.plan = ClusterPlan(blockers: [blocker])
-        #expect(rules.findings(.nodeImpaired).map(\.commands.all) == [[FindingRules.showPlan]])
+        #expect(rules.findings(.nodeImpaired).map(\.commands.all) == [[Remedy.showPlan]])
     }
 
     @Test(arguments: [Outage.Kind.memoryFull, .diskFull])
@@ -267,7 +266,7 @@ struct SpecFindingTests {
         draft.apply(.automate(.report([outage])))
         let rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
         let finding = try #require(rules.findings(.writesRefused).first)
-        #expect(!"\(finding.commands)".contains("POST"))
+        #expect(!finding.commands.all.contains { $0.needsLeader })
     }
 
     @Test func `the leader's plan ends with its age, its role and its spec`() {

@@ -107,24 +107,6 @@ import Testing
         #expect(client.endpoint.usesTLS)
     }
 
-    @Test func `a remedy is shown as a command of emberctl, if there is one`() {
-        let id = String(repeating: "ab", count: 20)
-        let lines = [
-            #"curl -s -X POST 'http://a:1/v1/drains?wait=60s' --json '{"node_id": "\#(id)"}'"#,
-            "curl -s -X DELETE 'https://a:1/v1/nodes/\(id)'",
-            "curl -s -X DELETE 'http://a:1/v1/cluster/join'", "timedatectl",
-            #"curl -s -X PATCH 'http://a:1/v1/nodes/ab' --json '{"promotion_rule": "neutral"}'"#,
-            "curl -s -X POST 'http://a:1/v1/cluster/plan'",
-            "curl -s -X DELETE 'http://a:1/v1/set_aside/damaged-01?node_id=\(id)'",
-        ]
-        #expect(
-            lines.map(Remedy.command(for:)) == [
-                "emberctl node drain abababab", "emberctl node remove abababab", lines[2], lines[3],
-                "emberctl node set ab --promotion-rule neutral", "emberctl spec apply",
-                "emberctl set-aside delete abababab damaged-01",
-            ])
-    }
-
     @Test func `quantities have units, and cannot overflow`() {
         let spans = ["90s", "2h", "5", "-1s", "99999999999999d"].map { TimeSpan(argument: $0) }
         #expect(spans.map { $0?.duration } == [.seconds(90), .seconds(7_200), nil, nil, nil])

@@ -13,9 +13,9 @@ extension Finding {
         }
 
         package let kind: Kind
-        package private(set) var all: [Command]
+        package private(set) var all: [Remedy]
 
-        private init(_ kind: Kind, _ all: [Command]) {
+        private init(_ kind: Kind, _ all: [Remedy]) {
             self.kind = kind
             self.all = all
         }
@@ -25,16 +25,16 @@ extension Finding {
         /// Suggests a single command. It counts as an alternative and not as a step, so that
         /// scripts do not run it blindly: it is often the last resort, such as removing a node that
         /// may come back.
-        static func only(_ command: Command) -> Self { Self(.alternatives, [command]) }
+        static func only(_ command: Remedy) -> Self { Self(.alternatives, [command]) }
 
         /// Suggests commands that must all be run, in order. Do not mix API requests with shell
         /// commands here, because the API also lists the requests alone, and that list would lack a
         /// step.
-        static func steps(_ commands: [Command]) -> Self { Self(.steps, commands) }
+        static func steps(_ commands: [Remedy]) -> Self { Self(.steps, commands) }
 
-        static func alternatives(_ commands: [Command]) -> Self { Self(.alternatives, commands) }
+        static func alternatives(_ commands: [Remedy]) -> Self { Self(.alternatives, commands) }
 
-        mutating func removeAll(where isRemoved: (Command) -> Bool) {
+        mutating func removeAll(where isRemoved: (Remedy) -> Bool) {
             all.removeAll(where: isRemoved)
         }
     }

@@ -10,10 +10,9 @@ extension Finding {
     /// - Parameter recovery: Restores the keys, or shows what the operator needs to restore them.
     init(
         _ code: Code, of subject: String, since: Int64, _ evidence: String, remedy: String,
-        recovery: Command
+        recovery: Remedy
     ) {
-        let dismissal = Command.request(
-            method: "DELETE", path: "/v1/cluster/findings/\(Self.id(of: code, subject))")
+        let dismissal = Remedy.dismiss(finding: Self.id(of: code, subject))
         self.init(
             code, of: subject, since: since, evidence, remedy: remedy,
             .alternatives([recovery, dismissal]))

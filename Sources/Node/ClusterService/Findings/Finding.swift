@@ -1,5 +1,3 @@
-package import EmberCluster
-
 /// Something in the cluster that an operator should know or fix.
 package struct Finding: Hashable, Sendable {
     /// How serious a finding is. The cases are ordered from most to least severe.
@@ -261,18 +259,6 @@ package struct Finding: Hashable, Sendable {
                 .info
             }
         }
-    }
-
-    /// A command that carries out a part of a remedy. Words in capitals are placeholders that the
-    /// operator must fill in.
-    package enum Command: Hashable, Sendable {
-        /// A request to the REST API of any node, or of the node `to`. The body is JSON.
-        case request(method: String, path: String, body: String? = nil, to: NodeID? = nil)
-        /// A shell command to run on the machine that the finding is about.
-        case shell(String)
-        /// The API request that restores the keys as they were at this time, in Unix milliseconds.
-        /// Keys that were written since are kept.
-        case restore(at: Int64, Database?)
     }
 
     package let code: Code

@@ -13,12 +13,6 @@ extension FindingRules {
     /// How long the first backup of a restorable window may take, in milliseconds.
     fileprivate static let firstWindowGrace: Int64 = 600_000
 
-    private static let showArchive = Finding.Command.request(method: "GET", path: "/v1/archive")
-    /// The request that resets the archive. Findings suggest it only as an option and never as a
-    /// required step, because fixing the cause may make it unnecessary.
-    private static let resetArchive = Finding.Command.request(
-        method: "POST", path: "/v1/archive/reset")
-
     func archiveFindings(_ code: Finding.Code) -> [Finding] {
         guard state.archive.isOn else { return [] }
         let all = [archiveTrouble, archiveBehind, archiveDamaged, maintenanceFailed, backupFailed]
@@ -44,7 +38,7 @@ extension FindingRules {
                     location, or delete backups if it is full (a backup dry run tests access from \
                     each node); if you removed --archive-url on purpose, reset the archive
                     """,
-                .only(.request(method: "POST", path: "/v1/backups?dry_run=true")))
+                .only(.testArchive))
         case .diverged:
             return Finding(
                 .archiveDiverged, of: cluster, "archiving has stopped: \(trouble.message)",
@@ -54,7 +48,7 @@ extension FindingRules {
                     any clone of this cluster that writes to the same location, and reset the \
                     archive to resume archiving
                     """,
-                .alternatives([Self.showArchive, Self.resetArchive]))
+                .alternatives([.showArchive, .resetArchive]))
         }
     }
 
@@ -68,7 +62,7 @@ extension FindingRules {
                 fix the reported error; if the archive location is full, raise its quota or \
                 delete backups
                 """,
-            .only(Self.showArchive))
+            .only(.showArchive))
     }
 
     private var archiveDamaged: Finding? {
@@ -79,7 +73,7 @@ extension FindingRules {
                 find out what deleted or changed the archive object, such as a bucket lifecycle \
                 rule; then put the object back, or accept the loss and create a new backup
                 """,
-            .alternatives([Self.showArchive, .request(method: "POST", path: "/v1/backups")]))
+            .alternatives([.showArchive, .backUp]))
     }
 
     private var maintenanceFailed: Finding? {
@@ -91,7 +85,7 @@ extension FindingRules {
             : "unless the error says what to do, allow all nodes to list, read, write and delete "
                 + "objects in the archive location"
         return Finding(
-            .archiveMaintenanceFailed, of: cluster, error, remedy: remedy, .only(Self.showArchive)
+            .archiveMaintenanceFailed, of: cluster, error, remedy: remedy, .only(.showArchive)
         ).part(of: archiveCauses, adding: error)
     }
 
@@ -105,7 +99,7 @@ extension FindingRules {
                 the future, so a node's clock is or was wrong
                 """,
                 remedy: "correct the clocks of all nodes; if they were ahead, reset the archive",
-                .alternatives([Self.showArchive, Self.resetArchive]))
+                .alternatives([.showArchive, .resetArchive]))
         }
         let grace = end == nil ? Self.firstWindowGrace : state.windowGrace
         guard state.archivesStreams, let since = end ?? windowMissingSince, since < wallTime - grace
@@ -120,7 +114,7 @@ extension FindingRules {
             .archiveBehind, of: cluster, since: since + grace,
             fact + (cause.map { ", because \($0.clause)" } ?? ""),
             remedy: cause?.remedy ?? "see the logs of the leader and of the primaries",
-            .only(Self.showArchive)
+            .only(.showArchive)
         ).part(of: archiveCauses, adding: fact)
     }
 
@@ -181,7 +175,7 @@ extension FindingRules {
                     .backupFailed, of: "operation:\(job.id)", since: job.endedAt,
                     "\(work) has failed: \(error.clause)",
                     remedy: "fix the reported error, then create a new backup",
-                    .only(.request(method: "POST", path: "/v1/backups"))
+                    .only(.backUp)
                 ).part(of: archiveCauses, adding: "\(work) has failed")
             }
         }
@@ -197,7 +191,6 @@ extension FindingRules {
         let running = state.archiveJobs.first { $0.request.backup != nil }
         let refusal = ArchiveRequest(.backup(BackupRequest(.archive))).refusal(in: state)
         let cause = running.flatMap { view.trouble(of: $0.job) } ?? refusal?.description
-        let path = running.map { "/v1/operations/\($0.id)" } ?? "/v1/backup_schedules"
         return Finding(
             .backupOverdue, of: "schedule:\(schedule.id)", since: due + Self.scheduleGrace,
             fact + (cause.map { ": \($0)" } ?? ""),
@@ -205,7 +198,7 @@ extension FindingRules {
                 fix the problem that delays the scheduled backup; the backup then continues \
                 automatically
                 """,
-            .only(.request(method: "GET", path: path))
+            .only(running.map { .showOperation($0.id) } ?? .listSchedules)
         ).part(of: archiveCauses, adding: fact)
     }
 }

@@ -31,7 +31,7 @@ extension FindingRules {
                     restart each of these nodes with its own --announce-client-host, \
                     --announce-client-port or --announce-client-tls-port
                     """,
-                .only(.request(method: "GET", path: "/v1/nodes")))
+                .only(.listNodes))
         ]
     }
 
@@ -53,7 +53,7 @@ extension FindingRules {
         return Finding(
             .nodeSlow, of: "node:\(node)", evidence,
             remedy: "\(advice); if such waits are acceptable, raise slow_latency_ms",
-            .only(.request(method: "GET", path: "/v1/latency")))
+            .only(.showLatency))
     }
 }
 

@@ -8,7 +8,7 @@ extension FindingRules {
         let job = state.jobs[closure.id]
         let subject = "operation:\(closure.id)"
         let closed = "\(state.name(of: closure.slots)) closed to clients"
-        let show = Finding.Command.request(method: "GET", path: "/v1/operations/\(closure.id)")
+        let show = Remedy.showOperation(closure.id)
         if let job, job.status == .running {
             let advice = cancellation(of: job)
             return Finding(
@@ -37,11 +37,10 @@ extension FindingRules {
         let id = closure.id
         let job = state.jobs[id]
         let closed = "\(state.name(of: closure.slots)) closed to writes"
-        let show = Finding.Command.request(method: "GET", path: "/v1/operations/\(id)")
         func finding(_ severity: Finding.Severity, _ evidence: String, remedy: String) -> Finding {
             Finding(
                 .slotsClosed, of: "operation:\(id)", since: job?.endedAt, evidence, remedy: remedy,
-                job == nil ? .empty : .only(show)
+                job == nil ? .empty : .only(.showOperation(id))
             ).lowered(to: severity, if: true)
         }
         let open = "run 'emberctl slots open'"

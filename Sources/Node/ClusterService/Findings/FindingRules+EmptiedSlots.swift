@@ -16,7 +16,7 @@ extension FindingRules {
                     they were reassigned, with on_conflict set to keep; to accept the loss, \
                     dismiss this finding
                     """,
-                recovery: .request(method: "GET", path: "/v1/archive"))
+                recovery: .showArchive)
         }
     }
 
@@ -37,7 +37,7 @@ extension FindingRules {
                 .restoreUnfinished, of: "operation:\(job.id)", since: end,
                 "the \(noun) \(job.id) has not finished, so keys may be missing",
                 remedy: "\(advice), or dismiss this finding to accept the loss",
-                recovery: .request(method: "GET", path: "/v1/operations/\(job.id)"))
+                recovery: .showOperation(job.id))
         }
     }
 
@@ -72,8 +72,6 @@ extension FindingRules {
             remedy: """
                 to recover the keys, \(recovery); to accept the loss, dismiss this finding
                 """,
-            recovery: .request(
-                method: "GET",
-                path: state.archive.isOn ? "/v1/archive" : "/v1/shards"))
+            recovery: state.archive.isOn ? .showArchive : .showTopology)
     }
 }

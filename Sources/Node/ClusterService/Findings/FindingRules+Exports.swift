@@ -39,15 +39,14 @@ extension FindingRules {
                 .exportFailed, of: "operation:\(job.id)", since: job.endedAt ?? job.createdAt,
                 "export \(job.id) has failed, so \(target) is no longer kept current\(loss ?? "")",
                 remedy: "\(advice); dismiss this finding if you do not need a current copy",
-                recovery: Self.show(job))
+                recovery: .showOperation(job.id))
         ]
     }
 
     var exportHalted: [Finding] {
         guard let job = state.runningExport, job.isHalted, let target = job.exportRequest?.target
         else { return [] }
-        let cancel = Finding.Command.request(
-            method: "POST", path: "/v1/operations/\(job.id)/cancel")
+        let cancel = Remedy.cancelOperation(job.id)
         let otherwise =
             lossOfKeys.map { "do not resume it, because \($0.evidence)" }
             ?? "otherwise run 'emberctl operation resume \(job.id) --override loses_keys'"
@@ -56,7 +55,7 @@ extension FindingRules {
                 .exportHalted, of: "operation:\(job.id)",
                 "export \(job.id) has stopped writing to \(target), and waits for an operator",
                 remedy: "cancel the export if clients have written to the target; \(otherwise)",
-                .alternatives([Self.show(job), cancel]))
+                .alternatives([.showOperation(job.id), cancel]))
         ]
     }
 
@@ -68,7 +67,7 @@ extension FindingRules {
             .exportStalled, of: "operation:\(job.id)", since: since,
             "export \(job.id) does not keep \(request.target) current: \(failure.message)",
             remedy: "remove the cause, or cancel the export if you no longer need it",
-            .only(Self.show(job)))
+            .only(.showOperation(job.id)))
     }
 
     /// A finding that says that slots have lost all their keys. While there is one, the target of
@@ -101,11 +100,7 @@ extension FindingRules {
                     the other server of an earlier import or export may still have the keys; \
                     recover them, or dismiss this finding to accept the loss
                     """,
-                recovery: Self.show(job))
+                recovery: .showOperation(job.id))
         }
-    }
-
-    private static func show(_ job: Job) -> Finding.Command {
-        .request(method: "GET", path: "/v1/operations/\(job.id)")
     }
 }

@@ -17,17 +17,16 @@ extension FindingRules {
                 find the cause of the repeated failovers, then acknowledge the latest failover \
                 to enable automatic failover again
                 """,
-            .only(.request(method: "POST", path: "/v1/failovers/\(last)/acknowledge")))
+            .only(.acknowledgeFailover(last)))
     }
 
     var failoverDisabled: [Finding] {
         guard !state.settings.failsOver else { return [] }
-        let body = #"{"automatic_failover": true}"#
         return [
             Finding(
                 .failoverDisabled, of: cluster, "automatic failover is disabled",
                 remedy: "set the cluster setting automatic_failover to true",
-                .only(.request(method: "PATCH", path: "/v1/cluster/config", body: body)))
+                .only(.enableFailover))
         ]
     }
 
@@ -38,7 +37,7 @@ extension FindingRules {
                 .failoverPaused, of: cluster, since: pause.createdAt,
                 "failovers are paused by \(pause.createdBy): \(pause.reason)",
                 remedy: "resume failovers when you no longer need the pause",
-                .only(.request(method: "DELETE", path: "/v1/cluster/pauses/failover")))
+                .only(.resumeFailover))
         ]
     }
 }

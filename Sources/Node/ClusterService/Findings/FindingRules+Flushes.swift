@@ -27,7 +27,7 @@ extension FindingRules {
                     /v1/archive, and restore to those times; dismiss this finding after the \
                     restore, or to accept the loss
                     """,
-                recovery: .request(method: "GET", path: "/v1/audit?kind=change&action=flush"))
+                recovery: .listFlushes)
         ]
     }
 
@@ -41,7 +41,7 @@ extension FindingRules {
                     continuous_archive was off, so restore the last backup before the flush to \
                     recover the keys; dismiss this finding after the restore, or to accept the loss
                     """,
-                recovery: .request(method: "GET", path: "/v1/backups"))
+                recovery: .listBackups)
         }
         var remedy = """
             restore to the time just before the flush (keys written since then are kept), or \

@@ -29,14 +29,14 @@ extension FindingRules {
                 see the autopilot's plan; the node that this node replaced had the same problem, \
                 so the autopilot waits before it tries again
                 """,
-                .only(Self.showPlan)
+                .only(.showPlan)
             )
         }
         let stopsWrites = !isReplica && impairment.cause == .diskFull
         return Finding(
             .nodeImpaired, of: "node:\(node)", since: state.impairments[node]?.noticedAt, evidence,
             remedy: impairment.cause.repair + (offer.map { ", or \($0.remedy)" } ?? ""),
-            offer?.commands ?? .only(Self.showChecks(of: node))
+            offer?.commands ?? .only(.showChecks(of: node))
         ).part(of: stopsWrites ? refusal(.diskFull, in: state.nodes[node]?.shard) : [])
     }
 
@@ -50,11 +50,7 @@ extension FindingRules {
         return Finding(
             .clockSkew, of: "node:\(skew.id)", evidence,
             remedy: "synchronise the clock of the node's machine with NTP",
-            .only(.shell("timedatectl set-ntp true")))
-    }
-
-    static func showChecks(of node: NodeID) -> Finding.Command {
-        .request(method: "GET", path: "/readyz?verbose", to: node)
+            .only(.synchronizeClock))
     }
 
     /// The advice to replace the node; nil unless it is a replica of a shard with slots.
@@ -69,19 +65,17 @@ extension FindingRules {
         if state.nodes[node]?.isLeaving == true {
             return (
                 "see the autopilot's plan for what is needed to replace the node",
-                .only(Self.showPlan)
+                .only(.showPlan)
             )
         }
-        let leave = Finding.Command.request(
-            method: "PATCH", path: "/v1/nodes/\(node)", body: #"{"is_leaving": true}"#)
-        return ("mark the node as leaving, so that a spare replaces it", .only(leave))
+        return ("mark the node as leaving, so that a spare replaces it", .only(.markLeaving(node)))
     }
 
     /// The advice to drain the node; nil unless it serves slots that another shard could take.
     func drainOffer(for node: NodeID) -> Offer? {
         let serving = servingShards
         guard serving.count > 1, serving.contains(where: { $0.primary == node }) else { return nil }
-        return ("drain the node", .only(Self.drain(node)))
+        return ("drain the node", .only(.drain(node)))
     }
 
     /// The advice to promote a replica that has keys which its primary has lost. The request names
@@ -89,9 +83,7 @@ extension FindingRules {
     /// keys.
     private func promotionOffer(for node: NodeID) -> Offer? {
         guard let shard = state.nodes[node]?.shard else { return nil }
-        let failover = Finding.Command.request(
-            method: "POST", path: "/v1/failovers?wait=60s",
-            body: #"{"shard_id": "\#(shard)", "mode": "unsafe", "target_node_id": "\#(node)"}"#)
+        let failover = Remedy.failOver(shard, .unsafe, to: node)
         let remedy = """
             keep the keys by promoting the replica with an unsafe failover, which loses the writes \
             that the primary has accepted since it lost the keys
@@ -106,10 +98,9 @@ extension FindingRules {
             let successor = FailoverPreview(shard, in: view).successor,
             view.isInSync(successor, in: shard), state.impairments[successor] == nil
         else { return nil }
-        let handover = Finding.Command.request(
-            method: "POST", path: "/v1/failovers?wait=60s",
-            body: #"{"shard_id": "\#(shard.id)", "mode": "graceful"}"#)
-        return ("run a planned failover to \(name(successor))", .only(handover))
+        return (
+            "run a planned failover to \(name(successor))", .only(.failOver(shard.id, .graceful))
+        )
     }
 }
 

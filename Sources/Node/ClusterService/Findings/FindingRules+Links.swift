@@ -49,7 +49,7 @@ extension FindingRules {
             Finding(
                 .linkCut, of: cluster, clauses.joined(separator: "; "),
                 remedy: "check the firewalls and routes between these nodes, in both directions",
-                .steps(worst.ends.map(Self.showChecks)))
+                .steps(worst.ends.map(Remedy.showChecks)))
         ]
     }
 

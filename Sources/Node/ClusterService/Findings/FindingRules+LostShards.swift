@@ -12,14 +12,14 @@ extension FindingRules {
         let command = "emberctl recover shard \(shard.short)"
         guard !state.archive.isOn else {
             return (
-                "if the shard is permanently lost, run '\(command)'", .only(Self.recover(shard))
+                "if the shard is permanently lost, run '\(command)'", .only(.recoverShard(shard))
             )
         }
         let remedy = """
             if the shard is permanently lost, run '\(command)' with --from-backup DIRECTORY, or \
             with --empty
             """
-        return (remedy, .only(.request(method: "GET", path: "/v1/nodes")))
+        return (remedy, .only(.listNodes))
     }
 
     /// The finding for slots that a recovery has closed, if it needs the operator. Otherwise nil.
@@ -43,8 +43,8 @@ extension FindingRules {
                 : "run '\(command) --from-backup DIRECTORY', unless that command is still running",
             .only(
                 isOfArchive
-                    ? Self.recover(part.shard)
-                    : .request(method: "GET", path: "/v1/operations/\(job.id)")))
+                    ? .recoverShard(part.shard)
+                    : .showOperation(job.id)))
     }
 
     /// The finding for unassigned slots that a running recovery is about to assign; nil if others
@@ -61,12 +61,12 @@ extension FindingRules {
             "\(free.count) slots have no owner",
             remedy: advice?.remedy
                 ?? "wait until operation \(job.id) has recovered these slots of a lost shard",
-            .only(advice?.command ?? .request(method: "GET", path: "/v1/operations/\(job.id)")))
+            .only(advice?.command ?? .showOperation(job.id)))
     }
 
     /// Returns the advice to cancel a shard recovery, if one of the lost nodes is back and its
     /// slots have not been reassigned yet.
-    func cancellation(of job: Job) -> (remedy: String, command: Finding.Command)? {
+    func cancellation(of job: Job) -> (remedy: String, command: Remedy)? {
         let nodes = job.recoveryRequest?.parts.filter { !state.heldSlots(of: $0.shard).isEmpty }
             .flatMap(\.nodes)
         guard job.phase == .fencing,
@@ -76,12 +76,7 @@ extension FindingRules {
             the lost node \(node.short) is back; unless it has lost its data, cancel operation \
             \(job.id), so that its shard keeps all its keys
             """
-        return (remedy, .request(method: "POST", path: "/v1/operations/\(job.id)/cancel"))
+        return (remedy, .cancelOperation(job.id))
     }
 
-    private static func recover(_ shard: ShardID) -> Finding.Command {
-        .request(
-            method: "POST", path: "/v1/shard_recoveries?wait=60s",
-            body: #"{"shard_ids": ["\#(shard)"]}"#)
-    }
 }

@@ -20,7 +20,7 @@ extension FindingRules {
                 since: maintenance.record.grant?.time,
                 "\(maintenance.owner) has a maintenance window open for \(names(absent))",
                 remedy: "wait until the maintenance is finished and the nodes are back in sync",
-                .only(.request(method: "GET", path: "/v1/maintenance_windows/\(maintenance.id)")))
+                .only(.showMaintenance(maintenance.id)))
         }
     }
 
@@ -37,7 +37,7 @@ extension FindingRules {
                     contact the owner of the maintenance window and start the nodes; they are \
                     now treated as failed
                     """,
-                .only(.request(method: "GET", path: "/v1/maintenance_windows/\(maintenance.id)")))
+                .only(.showMaintenance(maintenance.id)))
         }
     }
 

@@ -34,8 +34,7 @@ extension FindingRules {
                 start \(missing) of the voters that are down; \(recovery)
                 """
         }
-        let raft = Finding.Command.request(method: "GET", path: "/v1/raft")
-        return [Finding(.noLeader, of: cluster, evidence, remedy: remedy, .only(raft))]
+        return [Finding(.noLeader, of: cluster, evidence, remedy: remedy, .only(.showRaft))]
     }
 
     var secondLeader: [Finding] {
@@ -63,7 +62,7 @@ extension FindingRules {
                 .notFormed, of: "node:\(node)", evidence,
                 remedy:
                     "cluster formation continues automatically once the reported cause is resolved",
-                .only(.request(method: "GET", path: "/readyz?verbose", to: node))
+                .only(.showChecks(of: node))
             ).lowered(to: .warning, if: state.slots.assignedCount > 0)
         }
     }
@@ -95,7 +94,7 @@ extension FindingRules {
                 remedy: isSmall
                     ? "add nodes until the cluster has at least three"
                     : "start the voters that are down, or add nodes that can replace them",
-                .only(Self.addNode)
+                .only(.addNode)
             ).part(of: causes, adding: clause)
         ]
     }
@@ -122,7 +121,7 @@ extension FindingRules {
                     restart these nodes with the same TLS and plaintext ports enabled as on the \
                     other nodes
                     """,
-                .only(.request(method: "GET", path: "/v1/nodes")))
+                .only(.listNodes))
         ]
     }
 
@@ -133,7 +132,7 @@ extension FindingRules {
                 .joining, of: "node:\(view.selfID)",
                 "this node is joining cluster \(seal.target)",
                 remedy: "wait for the join to finish, or cancel it",
-                .only(.request(method: "DELETE", path: "/v1/cluster/join", to: view.selfID)))
+                .only(.cancelJoin(view.selfID)))
         ]
     }
 }

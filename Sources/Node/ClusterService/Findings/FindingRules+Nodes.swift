@@ -36,10 +36,9 @@ extension FindingRules {
         forLoss node: ClusterNode, under maintenance: JobID?
     ) -> (String, Finding.Commands) {
         if let maintenance {
-            let show = Finding.Command.request(
-                method: "GET", path: "/v1/maintenance_windows/\(maintenance)")
             return (
-                "the node is not treated as failed until its maintenance window ends", .only(show)
+                "the node is not treated as failed until its maintenance window ends",
+                .only(.showMaintenance(maintenance))
             )
         }
         guard let shard = state.shards[node.shard] else {
@@ -71,11 +70,10 @@ extension FindingRules {
             return (remedy, .empty)
         }
         guard let spec = state.shapingSpec else {
-            let removal = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
             let isRemovable = state.removalBlockers(of: node).isEmpty
             return (
                 "remove the node only if it is permanently lost",
-                isRemovable ? .only(removal) : .empty
+                isRemovable ? .only(.removeNode(node.id)) : .empty
             )
         }
         if state.isSpare(node.id), state.isNeededAsVoter(node.id) {
@@ -83,12 +81,12 @@ extension FindingRules {
                 if the node is permanently lost, add a new node; the lost node remains a member \
                 until then, because removing it would reduce the number of voters
                 """
-            return (remedy, .only(Self.addNode))
+            return (remedy, .only(.addNode))
         }
         if let since = healthChange(of: node.id),
             wallTime - since > spec.repairWait.wholeMilliseconds
         {
-            return ("the autopilot's plan shows which repairs are possible", .only(Self.showPlan))
+            return ("the autopilot's plan shows which repairs are possible", .only(.showPlan))
         }
         // If the shard needs this node, the autopilot does not simply remove it, but first waits
         // until a replacement is in sync.
@@ -99,7 +97,7 @@ extension FindingRules {
             the autopilot's plan \(isNeeded ? "replaces the node" : fate) once it has been down \
             for \(wait) s\(isNeeded ? ", if a spare is available" : "")
             """
-        return (clause, .only(Self.showPlan))
+        return (clause, .only(.showPlan))
     }
 
     func nodeMissing(_ record: FailureRecord) -> Finding {
@@ -114,7 +112,7 @@ extension FindingRules {
                 restart the node, or add a new node\(zone); to accept the smaller cluster, \
                 remove the lost node permanently
                 """,
-            .only(.request(method: "DELETE", path: "/v1/nodes/\(record.id)")))
+            .only(.removeNode(record.id)))
     }
 
     var domainsDown: [Finding] { down("zone", by: \.zone) + down("host", by: \.host) }
@@ -130,7 +128,7 @@ extension FindingRules {
             var finding = Finding(
                 .domainDown, of: cluster, since: parts.compactMap(\.since).min(), evidence,
                 remedy: "check the power and the network of that \(kind), and start its nodes",
-                state.shapingSpec == nil ? .empty : .only(Self.showPlan))
+                state.shapingSpec == nil ? .empty : .only(.showPlan))
             finding.id = Finding.id(of: .domainDown, domain(kind, name).subject)
             let zone = kind == "host" ? [domain("zone", nodes[0].zone)] : []
             let absent = nodes.filter { !view.health(of: $0.id).isPresent }

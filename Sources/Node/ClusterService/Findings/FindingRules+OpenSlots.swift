@@ -10,9 +10,7 @@ extension FindingRules {
         let slot = open.slot.rawValue
         let source = open.source.short
         let target = open.target.short
-        let move = Finding.Command.request(
-            method: "POST", path: "/v1/migrations?wait=60s",
-            body: #"{"slots": ["\#(slot)"], "target_shard_id": "\#(open.target)"}"#)
+        let move = Remedy.moveSlot(open.slot, to: open.target)
         return Finding(
             .openSlot, of: "slot:\(slot)", since: since,
             open.isReturning
@@ -27,7 +25,7 @@ extension FindingRules {
                     + "the migrated keys back",
             .only(
                 open.isReturning
-                    ? .request(method: "GET", path: "/v1/operations/\(open.job)") : move)
+                    ? .showOperation(open.job) : move)
         ).lowered(to: .info, if: since ?? 0 > wallTime - Self.openSlotGrace)
     }
 }

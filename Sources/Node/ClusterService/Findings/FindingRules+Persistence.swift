@@ -27,7 +27,7 @@ extension FindingRules {
                 unless that is intended, restart the nodes one at a time without --persistence and \
                 EMBER_PERSISTENCE; writes then wait for the disks
                 """,
-            .only(.request(method: "GET", path: "/v1/cluster/config")))
+            .only(.showConfig))
         return [finding.lowered(to: .info, if: true)]
     }
 
@@ -40,6 +40,6 @@ extension FindingRules {
             \(node.shard.short) can lose acknowledged writes when that node loses power
             """,
             remedy: "restart the node without --persistence and EMBER_PERSISTENCE",
-            .only(.request(method: "GET", path: "/v1/shards/\(node.shard)/replication")))
+            .only(.showReplication(node.shard)))
     }
 }

@@ -31,7 +31,7 @@ extension FindingRules {
                 the spec requests no replicas, so a shard becomes unavailable when its primary \
                 fails
                 """,
-                remedy: "raise replicas_per_shard in the spec", .only(Self.showSpec))
+                remedy: "raise replicas_per_shard in the spec", .only(.showSpec))
             return [finding.lowered(to: .info, if: true)]
         }
         let offers = spareOffers
@@ -45,14 +45,13 @@ extension FindingRules {
                 "\(claim): "
                 + (reasons.isEmpty ? "the shard has no replicas" : reasons.joined(separator: ", "))
             if let barred = preview.candidates.first(where: { $0.verdict == .forbidden }) {
-                let body = #"{"promotion_rule": "neutral"}"#
                 return Finding(
                     .noPromotableReplica, of: subject, evidence,
                     remedy: """
                         change the promotion rule of \(name(barred.node)) so that it can become \
                         the primary
                         """,
-                    .only(.request(method: "PATCH", path: "/v1/nodes/\(barred.node)", body: body)))
+                    .only(.allowPromotion(barred.node)))
             }
             let offer = replicaOffer(to: shard, among: offers)
             let finding = Finding(
@@ -81,8 +80,7 @@ extension FindingRules {
     func replicaBehind(_ id: NodeID) -> Finding? {
         guard let node = state.nodes[id] else { return nil }
         let subject = "node:\(id)"
-        let link = Finding.Command.request(
-            method: "GET", path: "/v1/shards/\(node.shard)/replication")
+        let link = Remedy.showReplication(node.shard)
         if let down = nodeDown(node) {
             return Finding(
                 .replicaBehind, of: subject, down.evidence, remedy: down.remedy, .only(link)
@@ -189,13 +187,13 @@ extension FindingRules {
         }
         if isPlanned == true {
             return state.isAutomatic(.failureDomains, by: spec)
-                ? ("wait for the autopilot to separate the copies", .only(Self.showPlan))
-                : ("apply the autopilot's plan to separate the copies", .only(Self.applyPlan))
+                ? ("wait for the autopilot to separate the copies", .only(.showPlan))
+                : ("apply the autopilot's plan to separate the copies", .only(.applyPlan))
         }
         let limit =
             state.requiresReplica(shard) && spec.replicasPerShard < 2
             ? "; writes need the only replica, so the autopilot cannot move it without a spare" : ""
-        return ("add a spare on another host, or \(move)\(limit)", .only(Self.addNode))
+        return ("add a spare on another host, or \(move)\(limit)", .only(.addNode))
     }
 
     func replicasInPrimaryZone(_ shard: Shard) -> [Finding] {
@@ -215,7 +213,8 @@ extension FindingRules {
                     will need a full sync
                     """
                 commands = .steps([
-                    replicate(partner.replica, in: shard), replicate(replica, in: partner.shard),
+                    .replicate(partner.replica, primary: shard.primary),
+                    .replicate(replica, primary: partner.shard.primary),
                 ])
             }
             return Finding(
@@ -266,15 +265,10 @@ extension FindingRules {
     ///
     /// - Parameter node: Nil if a new node must first be added to the cluster.
     private func attach(_ node: NodeID?, to shard: Shard) -> Finding.Commands {
-        let replication = replicate(node, in: shard)
-        return node == nil ? .steps([Self.addNode, replication]) : .only(replication)
+        let replication = Remedy.replicate(node, primary: shard.primary)
+        return node == nil ? .steps([.addNode, replication]) : .only(replication)
     }
 
-    private func replicate(_ node: NodeID?, in shard: Shard) -> Finding.Command {
-        .request(
-            method: "PUT", path: "/v1/nodes/\(node?.description ?? "HOST:PORT")/replication",
-            body: #"{"primary_id": "\#(shard.primary)"}"#)
-    }
 }
 
 extension ClusterState {

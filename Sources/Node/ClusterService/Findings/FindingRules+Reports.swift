@@ -18,9 +18,6 @@ extension FindingRules {
     private static let checksOfServing = [ReadinessCheck.Name.keysLoaded, .threads, .lease, .disk]
         .map(\.rawValue)
 
-    private static let replaceCertificate = Finding.Command.shell(
-        "cp NEW_KEY KEY_FILE && cp NEW_CERTIFICATE CERTIFICATE_FILE")
-
     func failedChecks(_ code: Finding.Code) -> [Finding] {
         (answers ?? []).flatMap { answer in
             answer.report.failures.compactMap { finding(for: $0, in: answer) }
@@ -59,7 +56,7 @@ extension FindingRules {
                 .diskNearlyFull, of: subject, since: since, evidence,
                 remedy:
                     "free up disk space on the node" + (offer.map { ", or \($0.remedy)" } ?? ""),
-                offer?.commands ?? .only(Self.showChecks(of: node))
+                offer?.commands ?? .only(.showChecks(of: node))
             ).part(
                 of: (primary == nil ? refusal(.diskFull, in: shard?.id) : [])
                     + (isFull ? [(.nodeImpaired, subject)] : []))
@@ -79,7 +76,7 @@ extension FindingRules {
                     replace the certificate and key files; the node reloads them without a \
                     restart
                     """,
-                .only(Self.replaceCertificate)
+                .only(.replaceCertificate)
             ).part(of: [(.certificateRejected, subject)])
         case .certificateAccepted:
             return Finding(
@@ -89,13 +86,13 @@ extension FindingRules {
                     Secret; do not restart the node, because it reloads the files, and a restart \
                     closes the connections that still work
                     """,
-                .only(Self.replaceCertificate))
+                .only(.replaceCertificate))
         default:
             guard age >= Self.checkGrace, !isFoundElsewhere(failure.check) else { return nil }
             var finding = Finding(
                 .nodeCheckFailed, of: subject, since: since, evidence,
                 remedy: "see the node's readiness check \(failure.check) and its log",
-                .only(.request(method: "GET", path: "/readyz?verbose", to: node)))
+                .only(.showChecks(of: node)))
             finding.id += ":\(failure.check)"
             guard let shard, primary == nil, Self.checksOfServing.contains(failure.check) else {
                 return finding
@@ -108,7 +105,6 @@ extension FindingRules {
     /// The finding for a node that refuses new clients. Its remedy needs no Redis connection,
     /// because the node would refuse that too.
     private func clientsRejected(by node: NodeID, since: Int64, _ evidence: String) -> Finding {
-        let query = "node_id=\(node)&group_by=host,name&order_by=connections"
         return Finding(
             .clientsRejected, of: "node:\(node)", since: since, evidence,
             remedy: """
@@ -116,7 +112,7 @@ extension FindingRules {
                 close them with 'emberctl clients close'; or allow more with 'emberctl config set \
                 maxclients=COUNT'; if the open file limit is the cause, raise it with prlimit
                 """,
-            .only(.request(method: "GET", path: "/v1/clients?\(query)")))
+            .only(.listClients(of: node)))
     }
 
     /// Whether another rule already reports this failed check.
@@ -145,8 +141,7 @@ extension FindingRules {
                     enabled the user 'default', give it a password
                     """,
                 .only(
-                    .shell(
-                        "ember-node --cluster-secret-file FILE --bootstrap-token-file FILE OPTIONS")
+                    .requireCredentials
                 )
             )
         ]
@@ -164,7 +159,7 @@ extension FindingRules {
                 .mixedVersions, of: cluster,
                 "the nodes run different versions: \(parts.joined(separator: "; "))",
                 remedy: "finish the upgrade, one node at a time",
-                .only(.request(method: "GET", path: "/v1/cluster/feature_level")))
+                .only(.showFeatureLevel))
         ]
     }
 
@@ -180,7 +175,7 @@ extension FindingRules {
                 .reportsMissing, of: cluster,
                 "timed out waiting for a health report from \(names(silent))",
                 remedy: "query these nodes directly",
-                .only(.request(method: "GET", path: "/readyz?verbose", to: first)))
+                .only(.showChecks(of: first)))
         ]
     }
 

@@ -42,7 +42,7 @@ extension FindingRules {
             return setAsideFailed(at: node, since: since, evidence)
         }
         guard check.hasPrefix(Self.setAsideCheckPrefix) else { return nil }
-        let id = check.dropFirst(Self.setAsideCheckPrefix.count)
+        let id = String(check.dropFirst(Self.setAsideCheckPrefix.count))
         // Validate the id, because it comes from another node and is put into a command line.
         guard id.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "-" }) else { return nil }
         var finding = Finding(
@@ -52,10 +52,8 @@ extension FindingRules {
                 delete the set-aside entry after the export, or to discard the keys
                 """,
             .alternatives([
-                .shell(
-                    "ember-node --data-dir DIRECTORY --export-set-aside \(id) "
-                        + "| redis-cli -h HOST -p PORT --pipe"),
-                .request(method: "DELETE", path: "/v1/set_aside/\(id)?node_id=\(node)"),
+                .exportSetAside(id: id),
+                .deleteSetAside(id: id, on: node),
             ]))
         finding.id += ":\(id)"
         return finding
@@ -68,7 +66,7 @@ extension FindingRules {
                 free up disk space on the node; if its shard has been given these slots back, do \
                 not stop the node until then, because the keys are only in its memory
                 """,
-            .only(Self.showChecks(of: node)))
+            .only(.showChecks(of: node)))
         finding.id += ":unsaved"
         return finding
     }

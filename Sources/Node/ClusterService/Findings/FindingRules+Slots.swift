@@ -12,17 +12,18 @@ extension FindingRules {
         if let fenced = fencedSlots(free) { return [fenced] }
         let evidence = "\(free.count) slots have no owner"
         if !foundersAwaited.isEmpty {
-            let listing = Finding.Command.request(
-                method: "GET", path: "/v1/cluster/findings?code=not_formed", to: view.selfID)
             let remedy = """
                 start all founding nodes; the slots are assigned automatically when all of them \
                 have joined
                 """
             return [
-                Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, .only(listing))
-                    .part(
-                        of: foundersAwaited,
-                        adding: "no slot is served until the cluster has formed")
+                Finding(
+                    .slotsUnassigned, of: cluster, evidence, remedy: remedy,
+                    .only(.listUnformed(seenBy: view.selfID))
+                )
+                .part(
+                    of: foundersAwaited,
+                    adding: "no slot is served until the cluster has formed")
             ]
         }
         if view.membership == .removed {
@@ -32,19 +33,19 @@ extension FindingRules {
                 send your requests to a current member of the cluster; stop this node, or add it \
                 to a cluster again
                 """
-            let checks = Finding.Command.request(
-                method: "GET", path: "/readyz?verbose", to: view.selfID)
-            return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, .only(checks))]
+            return [
+                Finding(
+                    .slotsUnassigned, of: cluster, evidence, remedy: remedy,
+                    .only(.showChecks(of: view.selfID)))
+            ]
         }
         let sizes = servingShards.map { (id: $0.id, count: state.slots.slots(of: $0.id).count) }
         guard let smallest = sizes.min(by: { $0.count < $1.count }) else {
-            let nodes = state.nodes.map { "\"\($0.address.respAuthority)\"" }
-            let bootstrap = Finding.Command.request(
-                method: "POST", path: "/v1/cluster/bootstrap?wait=60s",
-                body: #"{"addresses": [\#(nodes.joined(separator: ", "))]}"#)
             let remedy = "bootstrap the cluster with a list of all its nodes"
             return [
-                Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, .only(bootstrap))
+                Finding(
+                    .slotsUnassigned, of: cluster, evidence, remedy: remedy,
+                    .only(.bootstrap(addresses: state.nodes.map(\.address.respAuthority))))
             ]
         }
         // Prefer a former owner that still has the keys of these slots. Assigning them to another
@@ -54,17 +55,15 @@ extension FindingRules {
         }
         let target = held.first?.shard ?? smallest.id
         let slots = held.isEmpty ? free : SlotSet(held.filter { $0.shard == target }.map(\.range))
-        let ranges = slots.ranges.map {
-            #"{"start": \#($0.start.rawValue), "end": \#($0.end.rawValue)}"#
-        }.joined(separator: ", ")
-        let assignment = Finding.Command.request(
-            method: "PUT", path: "/v1/slots/assignments",
-            body: #"{"assignments": [{"shard_id": "\#(target)", "slots": [\#(ranges)]}]}"#)
         let remedy = """
             assign the unassigned slots to the shard that still holds their keys; if no shard \
             does, choose the shard with the fewest slots
             """
-        return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, .only(assignment))]
+        return [
+            Finding(
+                .slotsUnassigned, of: cluster, evidence, remedy: remedy,
+                .only(.assignSlots(slots, to: target)))
+        ]
     }
 
     func slotsUnserved(_ shard: Shard) -> Finding? {
@@ -75,9 +74,8 @@ extension FindingRules {
         let slots = "\(owned) of shard \(shard.id.short)"
         let subject = "shard:\(shard.id)"
         let primary = name(shard.primary)
-        let preview = Finding.Command.request(
-            method: "GET", path: "/v1/shards/\(shard.id)/failover_preview")
-        let members = Finding.Command.request(method: "GET", path: "/v1/nodes")
+        let preview = Remedy.showCandidates(shard.id)
+        let members = Remedy.listNodes
         let hasSuccessor = FailoverPreview(shard, in: view).successor != nil
         let canFailOver = hasSuccessor && acceptsChanges
         if service == .suspect {
@@ -105,9 +103,7 @@ extension FindingRules {
             loss of the writes that the replicas lack with 'emberctl failover \(shard.id.short) \
             --mode unsafe'
             """
-        let failover = Finding.Command.request(
-            method: "POST", path: "/v1/failovers?wait=60s",
-            body: #"{"shard_id": "\#(shard.id)", "mode": "forced"}"#)
+        let failover = Remedy.failOver(shard.id, .forced)
         return Finding(
             .slotsUnserved, of: subject,
             since: isAlive ? state.outage(of: shard)?.noticedAt : healthChange(of: shard.primary),
@@ -136,7 +132,7 @@ extension FindingRules {
                 .writesRefused, of: "shard:\(id)",
                 "shard \(id.short) cannot accept writes, because all of its nodes are down",
                 remedy: "start the nodes of the shard",
-                .only(.request(method: "GET", path: "/v1/nodes"))
+                .only(.listNodes)
             ).part(of: [(.slotsUnserved, "shard:\(id)")])
         }
         switch refusal {
@@ -149,14 +145,13 @@ extension FindingRules {
                     remedy: "\(offer.remedy), or set sync_without_replicas to degrade",
                     offer.commands)
             }
-            let body = #"{"sync_without_replicas": "degrade"}"#
             return Finding(
                 .writesRefused, of: "shard:\(id)", evidence,
                 remedy: """
                     bring a replica back in sync, or set sync_without_replicas to degrade to \
                     accept writes without a replica
                     """,
-                .only(.request(method: "PATCH", path: "/v1/cluster/config", body: body)))
+                .only(.writeWithoutReplicas))
         case .memoryFull:
             let (remedy, commands) = relief(of: "them")
             return Finding(
@@ -171,7 +166,7 @@ extension FindingRules {
                 evidence,
                 remedy: "free up disk space on \(name(shard.primary))"
                     + (canDrain ? ", or drain it" : ""),
-                .only(canDrain ? Self.drain(shard.primary) : Self.showChecks(of: shard.primary)))
+                .only(canDrain ? .drain(shard.primary) : .showChecks(of: shard.primary)))
         }
     }
 }

@@ -11,10 +11,6 @@ import EmberCluster
 extension FindingRules {
     private typealias PlanBlocker = ClusterPlan.Blocker
 
-    static let showPlan = Finding.Command.request(method: "GET", path: "/v1/cluster/plan")
-    static let showSpec = Finding.Command.request(method: "GET", path: "/v1/cluster/spec")
-    static let applyPlan = Finding.Command.request(method: "POST", path: "/v1/cluster/plan")
-
     /// The findings about blockers that keep the cluster from reaching its spec. There is one for
     /// each kind of blocker, because one cause can block all shards.
     var specBlocked: [Finding] {
@@ -71,7 +67,7 @@ extension FindingRules {
                 .stepsAdvised, of: cluster, since: steps.isEmpty ? reported.first?.since : nil,
                 "the autopilot's plan has steps that an operator must apply: \(reasons)",
                 remedy: "review and apply the plan, or set mode to auto in the spec",
-                .steps([Self.showPlan, Self.applyPlan])
+                .steps([.showPlan, .applyPlan])
             ).lowered(to: .info, if: !concernsShape)
         ]
     }
@@ -81,70 +77,70 @@ extension FindingRules {
     private func remedy(for code: PlanBlocker.Code) -> (String, Finding.Commands)? {
         switch code {
         case .waiting, .noPrimary, .slotsUnassigned: return nil
-        case .primaryLostKeys: return ("see the finding about that replica", .only(Self.showPlan))
+        case .primaryLostKeys: return ("see the finding about that replica", .only(.showPlan))
         case .needsNodes:
             let remedy = "add nodes, start the nodes that are down, or change the spec"
-            return (remedy, .only(Self.addNode))
+            return (remedy, .only(.addNode))
         case .tooFewDomains:
             let isByHost = state.automation.spec?.failureDomain == .host || !hasZones
             let remedy =
                 isByHost
                 ? "add a node on another host, or correct the nodes' --host-label option"
                 : "add a node in another zone, or correct the nodes' --zone option"
-            return (remedy, .only(Self.addNode))
+            return (remedy, .only(.addNode))
         case .noRoom:
             let remedy = """
                 raise maxmemory, free up disk space (GET /v1/set_aside lists saved key files \
                 that you may no longer need), or add larger nodes
                 """
-            return (remedy, .only(Self.showPlan))
+            return (remedy, .only(.showPlan))
         case .noCandidate where !state.impairments.isEmpty:
             let remedy = "repair the impaired node, or give its shard a healthy replica"
-            return (remedy, .only(Self.showPlan))
+            return (remedy, .only(.showPlan))
         case .noCandidate where wantsNoReplicas:
             let remedy = "raise replicas_per_shard in the spec, or change its preferred_zones"
-            return (remedy, .only(Self.showSpec))
+            return (remedy, .only(.showSpec))
         case .noCandidate:
             let remedy = "change the promotion rule of a replica, or the spec's preferred_zones"
-            return (remedy, .only(Self.showPlan))
+            return (remedy, .only(.showPlan))
         case .tooManyDown:
             return (
                 "start or add nodes; automatic repair resumes when two thirds of the nodes are up",
-                .only(Self.addNode)
+                .only(.addNode)
             )
         case .paused where state.pause(of: .autopilot, at: wallTime) != nil:
-            let resume = Finding.Command.request(
-                method: "DELETE", path: "/v1/cluster/pauses/autopilot")
-            return ("resume the autopilot when you no longer need the pause", .only(resume))
+            return (
+                "resume the autopilot when you no longer need the pause", .only(.resumeAutopilot)
+            )
         case .paused:
             let remedy = """
                 wait until the autopilot may move manually placed primaries and slots again, or \
                 shorten that delay with hold_ms in the spec
                 """
-            return (remedy, .only(Self.showSpec))
+            return (remedy, .only(.showSpec))
         case .stepFailed:
-            return ("fix the error that made the autopilot's step fail", .only(Self.showPlan))
+            return ("fix the error that made the autopilot's step fail", .only(.showPlan))
         case .risky:
             let remedy = """
                 see the autopilot's plan for why its next step would stop writes or lose keys, \
                 and fix the cause or change the spec; to accept losing keys, set the spec again \
                 with the override loses_keys
                 """
-            return (remedy, .only(Self.showPlan))
+            return (remedy, .only(.showPlan))
         case .impairmentPersists:
             let remedy = """
                 check whether the affected shard is too large or too busy for its nodes, and \
                 check the network of its primary
                 """
-            return (remedy, .only(Self.showPlan))
-        case .linkCut: return ("repair the network between these nodes", .only(Self.showPlan))
+            return (remedy, .only(.showPlan))
+        case .linkCut: return ("repair the network between these nodes", .only(.showPlan))
         case .hotSlot:
             let remedy = "use different hash tags to spread the hot slot's keys over more slots"
-            return (remedy, .only(Self.showPlan))
+            return (remedy, .only(.showPlan))
         case .needsShards:
             return (
                 "add nodes, and increase the number of shards in the spec",
-                .steps([Self.addNode, Self.showSpec])
+                .steps([.addNode, .showSpec])
             )
         }
     }
@@ -198,19 +194,19 @@ extension FindingRules {
         switch (state.isAutomatic(.copies, by: spec), hasSpare) {
         case (true, true):
             return (
-                "wait for the autopilot to assign a spare to the shard", .only(Self.showPlan)
+                "wait for the autopilot to assign a spare to the shard", .only(.showPlan)
             )
         case (true, false):
             return (
-                "add a node, which the autopilot will assign to the shard", .only(Self.addNode)
+                "add a node, which the autopilot will assign to the shard", .only(.addNode)
             )
         case (false, true):
             return (
-                "apply the autopilot's plan to assign a spare to the shard", .only(Self.applyPlan)
+                "apply the autopilot's plan to assign a spare to the shard", .only(.applyPlan)
             )
         case (false, false):
             return (
-                "add a node and apply the autopilot's plan", .steps([Self.addNode, Self.applyPlan])
+                "add a node and apply the autopilot's plan", .steps([.addNode, .applyPlan])
             )
         }
     }

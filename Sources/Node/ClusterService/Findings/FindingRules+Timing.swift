@@ -30,8 +30,7 @@ extension FindingRules {
             check the machines for CPU limits, exhausted CPU credits, swapping and pauses; the \
             lease returns to lease_ms by itself within 30 minutes after the stalls have ended
             """
-        let show = Finding.Command.shell("emberctl status")
-        return [Finding(.leaseRaised, of: cluster, evidence, remedy: remedy, .only(show))]
+        return [Finding(.leaseRaised, of: cluster, evidence, remedy: remedy, .only(.showStatus))]
     }
 
     /// The finding that the lease is too short for the election timeout of some nodes. One finding
@@ -43,8 +42,9 @@ extension FindingRules {
         let others = conflicts.dropFirst().map(\.node)
         if !others.isEmpty { evidence += "; also affected: \(names(others))" }
         let remedy = "raise lease_ms, or restart these nodes with a lower --election-timeout-ms"
-        let raise = Finding.Command.shell("emberctl config set lease_ms=MILLISECONDS")
-        return [Finding(.leaseTooShort, of: cluster, evidence, remedy: remedy, .only(raise))]
+        return [
+            Finding(.leaseTooShort, of: cluster, evidence, remedy: remedy, .only(.lengthenLease))
+        ]
     }
 
     /// The finding that delays on some nodes come close to the length of the lease. There is one
@@ -75,16 +75,19 @@ extension FindingRules {
                 node; raising lease_ms is not recommended, because no other node stalls as \
                 much and a longer lease delays every failover
                 """
-            let checks = Self.showChecks(of: worst.node)
+            let checks = Remedy.showChecks(of: worst.node)
             return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, .only(checks))]
         }
-        let length = worst.risk.fittingLease.wholeMilliseconds
+        let length = Duration.milliseconds(worst.risk.fittingLease.wholeMilliseconds)
         let setting = isAtMaximum ? "max_lease_ms" : "lease_ms"
         let remedy = """
             fix the cause of the delays, such as a CPU limit or a slow network, or raise \(setting)
             """
-        let raise = Finding.Command.shell("emberctl config set \(setting)=\(length)")
-        return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, .only(raise))]
+        return [
+            Finding(
+                .leaseAtRisk, of: cluster, evidence, remedy: remedy,
+                .only(.setLease(length, isMaximum: isAtMaximum)))
+        ]
     }
 
     private func timingFailures(_ code: Finding.Code) -> [(node: NodeID, message: String)] {

@@ -19,7 +19,7 @@ extension FindingRules {
                     wait a few seconds for the leader to move votes to other nodes; if it does \
                     not, check what it is waiting for, and the nodes' voting preferences
                     """,
-                .only(.request(method: "GET", path: "/v1/raft"))
+                .only(.showRaft)
             ).part(of: [(.noLeader, cluster)])
         ]
     }

@@ -82,7 +82,7 @@ extension FindingRules {
                 .writeLoss, of: event.subject, since: event.time,
                 evidence(of: event) + total(of: all),
                 remedy: remedy(for: event),
-                recovery: .request(method: "GET", path: path(of: event)))
+                recovery: details(of: event))
         }
     }
 
@@ -130,10 +130,10 @@ extension FindingRules {
         return (steps + ["to accept the loss, dismiss this finding"]).joined(separator: "; ")
     }
 
-    private func path(of event: LossEvent) -> String {
+    private func details(of event: LossEvent) -> Remedy {
         switch event {
-        case .failover(let record): "/v1/failovers/\(record.operationID)"
-        case .restart: "/v1/shards"
+        case .failover(let record): .showOperation(record.operationID)
+        case .restart: .showTopology
         }
     }
 }

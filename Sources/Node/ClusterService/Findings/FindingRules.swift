@@ -59,13 +59,7 @@ package struct FindingRules: Sendable {
     /// while no change can be committed.
     private func withoutChanges(_ finding: Finding) -> Finding {
         var finding = finding
-        finding.commands.removeAll { command in
-            switch command {
-            case .request(let method, _, _, let node): method != "GET" && node == nil
-            case .restore: true
-            case .shell: false
-            }
-        }
+        finding.commands.removeAll(where: \.needsLeader)
         return finding
     }
 
@@ -147,18 +141,11 @@ package struct FindingRules: Sendable {
         return wallTime - report.since.duration(to: instant).wholeMilliseconds
     }
 
-    static let addNode = Finding.Command.request(
-        method: "POST", path: "/v1/nodes?wait=60s", body: #"{"address": "HOST:PORT"}"#)
-
-    static func drain(_ node: NodeID) -> Finding.Command {
-        .request(method: "POST", path: "/v1/drains?wait=60s", body: #"{"node_id": "\#(node)"}"#)
-    }
-
     /// The remedy of last resort for a shard that is short of memory.
     ///
     /// - Parameter keys: The words for the keys in the remedy, such as "the keys" or "them".
     func relief(of keys: String) -> (remedy: String, commands: Finding.Commands) {
-        let usage = Finding.Command.request(method: "GET", path: "/v1/nodes/stats")
+        let usage = Remedy.showUsage
         guard !state.hasDatabases else {
             return (
                 """
@@ -171,9 +158,7 @@ package struct FindingRules: Sendable {
         guard servingShards.count > 1 else {
             return ("add a shard to hold some of \(keys)", .only(usage))
         }
-        let rebalance = Finding.Command.request(
-            method: "POST", path: "/v1/rebalances", body: #"{"strategy": "memory"}"#)
-        return ("rebalance \(keys) by memory usage", .only(rebalance))
+        return ("rebalance \(keys) by memory usage", .only(.rebalanceByMemory))
     }
 
     // MARK: Causes

@@ -211,12 +211,22 @@ public struct BlockerDocument: Codable, Hashable, Sendable {
     /// How to proceed despite the blocker, or null if you cannot. If the value equals `code`, pass
     /// it in the query parameter `override`. Any other value names a request field to set.
     @Nullable public var override: String?
+    /// Narrows down `code`, if more is known. `tls`: the server is reachable, but the TLS
+    /// connection has failed.
+    public var cause: String?
 
-    package init(code: String, subject: String, message: String, override: String? = nil) {
+    package init(
+        code: String,
+        subject: String,
+        message: String,
+        override: String? = nil,
+        cause: String? = nil
+    ) {
         self.code = code
         self.subject = subject
         self.message = message
         self.override = override
+        self.cause = cause
     }
 }
 
@@ -818,6 +828,9 @@ public struct FindingDocument: Codable, Hashable, Sendable {
     public var commands_kind: String
     /// The API requests among `commands`, in machine-readable form.
     public var requests: [RemedyRequestDocument]?
+    /// The entries of `commands` in the same order, with `emberctl` in place of `curl`. Omitted by
+    /// nodes before release 0.9.0.
+    public var emberctl_commands: [String]?
 
     package init(
         id: String,
@@ -829,7 +842,8 @@ public struct FindingDocument: Codable, Hashable, Sendable {
         remedy: String,
         commands: [String],
         commands_kind: String,
-        requests: [RemedyRequestDocument]? = nil
+        requests: [RemedyRequestDocument]? = nil,
+        emberctl_commands: [String]? = nil
     ) {
         self.id = id
         self.code = code
@@ -841,6 +855,7 @@ public struct FindingDocument: Codable, Hashable, Sendable {
         self.commands = commands
         self.commands_kind = commands_kind
         self.requests = requests
+        self.emberctl_commands = emberctl_commands
     }
 }
 
@@ -1703,12 +1718,22 @@ public struct RemedyRequestDocument: Codable, Hashable, Sendable {
     public var body: String?
     /// The node to send the request to. Omitted if any node will do.
     public var node_id: String?
+    /// The `emberctl` command that sends this request, quoted for a POSIX shell. Omitted by nodes
+    /// before release 0.9.0.
+    public var emberctl_command: String?
 
-    package init(method: String, path: String, body: String? = nil, node_id: String? = nil) {
+    package init(
+        method: String,
+        path: String,
+        body: String? = nil,
+        node_id: String? = nil,
+        emberctl_command: String? = nil
+    ) {
         self.method = method
         self.path = path
         self.body = body
         self.node_id = node_id
+        self.emberctl_command = emberctl_command
     }
 }
 

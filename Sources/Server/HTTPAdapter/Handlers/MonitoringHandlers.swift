@@ -66,45 +66,19 @@ extension ControlHandlers {
 
 extension FindingDocument {
     fileprivate init(_ finding: Finding, _ view: ClusterView) {
+        // If any node would do, the leader is named, so that all nodes propose the same line.
+        let forms = finding.commands.all.map { remedy in
+            RemedyForms(remedy) { node in
+                view.state.nodes[node ?? view.leader?.id ?? view.selfID]?.baseURL
+                    ?? "http://HOST:PORT"
+            }
+        }
         self.init(
             id: finding.id, code: finding.code.rawValue, severity: finding.severity.rawValue,
             subject: finding.subject, started_at: RFC3339.string(milliseconds: finding.since ?? 0),
-            evidence: finding.evidence, remedy: finding.remedy,
-            commands: finding.commands.all.map { $0.line(in: view) },
+            evidence: finding.evidence, remedy: finding.remedy, commands: forms.map(\.command),
             commands_kind: finding.commands.kind.rawValue)
-        requests = finding.commands.all.compactMap { command in
-            guard case .request(let method, let path, let body, let node) = command.expanded else {
-                return nil
-            }
-            return RemedyRequestDocument(
-                method: method, path: path, body: body, node_id: node?.description)
-        }
-    }
-}
-
-extension Finding.Command {
-    /// A restore as its request, for which the service lacks a calendar. Others stay as they are.
-    fileprivate var expanded: Self {
-        guard case .restore(let time, let database) = self else { return self }
-        let filter = database.map { #", "database": \#($0)"# } ?? ""
-        let moment = RFC3339.string(milliseconds: time)
-        let body = #"{"at": "\#(moment)", "on_conflict": "keep"\#(filter)}"#
-        return .request(method: "POST", path: "/v1/restores", body: body)
-    }
-
-    /// For a shell. Paths and bodies consist of ids, numbers and checked host names, so they
-    /// contain no quote.
-    fileprivate func line(in view: ClusterView) -> String {
-        switch self {
-        case .shell(let line): return line
-        case .restore: return expanded.line(in: view)
-        case .request(let method, let path, let body, let node):
-            // Any node would do. With the leader, all nodes propose the same line.
-            let base =
-                view.state.nodes[node ?? view.leader?.id ?? view.selfID]?.baseURL
-                ?? "http://HOST:PORT"
-            return "curl -s " + (method == "GET" ? "" : "-X \(method) ") + "'\(base)\(path)'"
-                + (body.map { " --json '\($0)'" } ?? "")
-        }
+        requests = forms.compactMap(\.request)
+        emberctl_commands = forms.map(\.emberctl)
     }
 }

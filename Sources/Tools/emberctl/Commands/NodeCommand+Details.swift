@@ -49,6 +49,47 @@ extension NodeCommand {
         }
     }
 
+    struct Checks: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "(beta) Asks a node directly for all its readiness checks.",
+            discussion: "Exits with 3 if the node is not ready for clients.")
+
+        @Argument(help: "The node's ID or address.") var node: String
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let member = try client.node(named: node)
+            let listed = try client.topology().nodes.first { $0.id == member.id }
+            guard let endpoint = listed.map(client.endpoint(of:)) else {
+                throw CommandError("\(member.address) is no longer a member of the cluster")
+            }
+            // A node that is not ready answers with 503, which the client would retry.
+            let reply: APIResponse
+            do {
+                reply = try Transport().perform(
+                    APIRequest("GET", "/readyz", query: ["verbose": "true"]), at: endpoint,
+                    as: client.credentials, download: nil)
+            } catch let error as TransportError {
+                throw CommandError(
+                    "cannot reach \(endpoint): \(error.reason)", hint: error.certificateHint,
+                    status: .unavailable)
+            }
+            let report = try reply.decode(HealthReportDocument.self)
+            var table = Table(["CHECK", "RESULT", "DETAILS"])
+            for check in report.checks {
+                let result = check.is_ok ? "ok" : check.is_advisory ? "notice" : "failed"
+                table.add(plain: [check.name, result, check.message])
+            }
+            let verdict: StyledText =
+                "\(member.address) is \(reply.isSuccess ? "ready" : "not ready")."
+            try options.output.print(report) {
+                (report.checks.isEmpty ? [] : table.lines + [""]) + [verdict]
+            }
+            if !reply.isSuccess { throw CommandError(.unhealthy) }
+        }
+    }
+
     struct Logs: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "(beta) Prints the recent log of a member. Requires the admin role.")

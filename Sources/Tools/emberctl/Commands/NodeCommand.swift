@@ -6,8 +6,8 @@ struct NodeCommand: ParsableCommand {
         commandName: "node", abstract: "Lists, adds, drains, replaces and removes nodes.",
         discussion: "Specify a node by its ID, an ID prefix, or its Redis address.",
         subcommands: [
-            List.self, Show.self, Logs.self, Add.self, Replicate.self, Set.self, Drain.self,
-            Replace.self, Remove.self, CancelJoin.self,
+            List.self, Show.self, Checks.self, Logs.self, Add.self, Replicate.self, Set.self,
+            Drain.self, Replace.self, Remove.self, CancelJoin.self,
         ])
 
     struct List: ParsableCommand {

@@ -5,7 +5,7 @@ struct ShardCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "shard", abstract: "(beta) Shows, verifies and removes shards.",
         discussion: "Specify a shard by its ID, an ID prefix, or one of its nodes.",
-        subcommands: [Show.self, Verify.self, Remove.self])
+        subcommands: [Show.self, Candidates.self, Verify.self, Remove.self])
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
@@ -58,6 +58,35 @@ struct ShardCommand: ParsableCommand {
             guard let absent = shard.absent_replica_ids else { return text }
             let names = absent.map(topology.name(ofNode:)).joined(separator: ", ")
             return "\(text); writes are refused until a replica is in sync (absent: \(names))"
+        }
+    }
+
+    struct Candidates: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "(beta) Shows which replicas could take over a shard, or why they cannot.")
+
+        @Argument(help: "The shard, or one of its nodes.") var shard: String
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let id = try client.shard(named: shard).shard.id
+            let preview: FailoverPreviewDocument = try client.get(
+                "/v1/shards/\(id)/failover_preview")
+            try options.output.print(preview) {
+                let topology = try client.topology()
+                var table = Table(["REPLICA", "VERDICT", "PROMOTION", "ZONE"])
+                for candidate in preview.candidates {
+                    table.add(plain: [
+                        topology.name(ofNode: candidate.node_id), Format.words(candidate.verdict),
+                        candidate.promotion_rule, candidate.zone.isEmpty ? "-" : candidate.zone,
+                    ])
+                }
+                let successor = preview.target_node_id.map(topology.name(ofNode:))
+                let obstacle = preview.skip_reason.map { " (\(Format.words($0)))" } ?? ""
+                let verdict: StyledText = "Successor: \(successor ?? "none")\(obstacle)"
+                return (preview.candidates.isEmpty ? [] : table.lines + [""]) + [verdict]
+            }
         }
     }
 
