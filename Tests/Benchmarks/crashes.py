@@ -13,7 +13,7 @@ from Tests.System.Support.resp import load
 from Tests.System.Support.workloads import writers
 
 BAR_MS = 300
-VALUE = "v" * 1_000
+VALUE = b"v" * 1_000
 # Each round loads the keys again.
 ROUND_LIMIT = 5
 
@@ -36,7 +36,7 @@ def measure_crashes(options, table):
     results = {signal.SIGKILL: [], signal.SIGILL: []}
     with Cluster(1, 2) as cluster:
         count = options.size(1_000_000, 20_000)
-        load(cluster.primaries()[0], (("SET", f"key:{n}", VALUE) for n in range(count)))
+        load(cluster.primaries()[0], ((b"SET", b"key:%d" % n, VALUE) for n in range(count)))
         cluster.await_health(300)
         with writers(cluster.nodes) as threads:
             for _ in range(min(options.rounds, ROUND_LIMIT)):

@@ -3,6 +3,7 @@
 // messages are sent only on demand.
 
 package import ClusterEngine
+import DataPath
 package import EmberCluster
 import GossipProtocol
 import WireCodec
@@ -141,7 +142,7 @@ extension ClusterService {
             return .failure(.unsupported(message))
         }
         do throws(ClusterError) {
-            let encoded = try await answer(question).wireBytes
+            let encoded = try await answer(question).readable(at: view.state.featureLevel).wireBytes
             // An oversized answer would make the asking node close the stream.
             guard encoded.count <= ServiceReply.answerByteLimit else {
                 return .failure(
@@ -199,6 +200,7 @@ extension ClusterService {
     {
         let read = keys.countingKeys(source)
         guard var usage = keys.unlessStalled(read) else { throw .slowCommand }
+        usage.loading = published.effects.loadProgress(at: now())
         let view = localReading.view
         if let id = view.selfNode?.shard, let (shard, status) = try? replication(of: id, in: view) {
             usage.replicas = shard.replicas.map { LinkedReplica($0, seenBy: status) }

@@ -3,7 +3,7 @@
 
 import ArchiveReplay
 import ClusterEngine
-import EmberCluster
+package import EmberCluster
 import KeyImport
 import Keyspace
 package import WireCodec
@@ -11,7 +11,9 @@ package import WireCodec
 extension NodeAnswer: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
-        case .usage(let usage): writer.kind(0, usage)
+        case .usage(let usage):
+            writer.kind(0, usage)
+            writer.tagged(1, usage.loading)
         case .latency(let latency): writer.kind(20, latency)
         case .memory(let memory): writer.kind(1, memory)
         case .boot(let boot, let restartRisk):
@@ -40,7 +42,10 @@ extension NodeAnswer: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         switch try reader.uint8("answer") {
-        case 0: self = .usage(try reader.value())
+        case 0:
+            var usage: NodeUsage = try reader.value()
+            usage.loading = try reader.tagged(1, "loading")
+            self = .usage(usage)
         case 20: self = .latency(try reader.value())
         case 1: self = .memory(try reader.value())
         case 2:
@@ -65,7 +70,35 @@ extension NodeAnswer: WireCodable {
     }
 }
 
+extension NodeAnswer {
+    /// The answer without the fields that a member at this level may not know.
+    package func readable(at level: FeatureLevel) -> NodeAnswer {
+        guard level < .eighth, case .usage(var usage) = self else { return self }
+        usage.loading = nil
+        return .usage(usage)
+    }
+}
+
 // MARK: Usage
+
+extension LoadProgress: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.amount(loadedByteCount)
+        writer.amount(totalByteCount)
+        writer.amount(elapsedMilliseconds)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let loaded = try reader.amount("loaded bytes")
+        let total = try reader.amount("total bytes")
+        guard loaded <= total else {
+            throw reader.error("loaded bytes", .malformed("more than the total"))
+        }
+        self.init(
+            loadedByteCount: loaded, totalByteCount: total,
+            elapsedMilliseconds: try reader.amount("elapsed time"))
+    }
+}
 
 extension NodeUsage: WireCodable {
     package func encode(into writer: inout WireWriter) {
