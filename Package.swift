@@ -346,7 +346,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments",
             "HTTPAdapter", "RESPAdapter", "KeyImport", "SecretHashing", "Keyspace", "RESPCodec",
-            "KeyArchive", "ArchiveReplay", "ArchiveKit", "RDBFormat",
+            "KeyArchive", "ArchiveReplay", "ArchiveKit", "RDBFormat", "DataPath",
         ]),
     Layer.server.tests(
         "ObjectStorageTests",
