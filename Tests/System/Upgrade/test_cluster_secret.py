@@ -37,7 +37,7 @@ def test_the_named_rotation_lets_a_member_upgrade(tmp_path, template, cause):
     file.write_bytes(template % secrets.token_hex(24).encode())
     with UpgradeCluster(1, replicas=2, cluster_secret_file=file,
                         **builds.previous()._asdict()) as cluster:
-        assert cluster.primary_of("key").ask("SET", "key", "kept") == b"OK"
+        assert cluster.primary_of("{key}probe").ask("SET", "key", "kept") == b"OK"
         node = cluster.nodes[-1]
         with cluster.stopped(node):
             before = contents(node.data)
@@ -57,7 +57,7 @@ def test_the_named_rotation_lets_a_member_upgrade(tmp_path, template, cause):
                 cluster.await_health()
         for member in cluster.nodes:
             cluster.install(builds.current(), member)
-        assert cluster.primary_of("key").ask("GET", "key") == b"kept"
+        assert cluster.primary_of("{key}probe").ask("GET", "key") == b"kept"
 
         # The same file is refused while a rollback is possible, and is right afterwards.
         file.write_bytes(MARK + file.read_bytes())
