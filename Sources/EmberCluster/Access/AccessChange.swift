@@ -39,6 +39,13 @@ public struct AccessState: Hashable, Sendable {
             || users.contains { $0.name != User.defaultName || !$0.passwordHashes.isEmpty }
     }
 
+    /// The users and tokens that the change would leave.
+    package func applying(_ change: AccessChange) throws(ClusterError) -> AccessState {
+        var next = self
+        if case .refused(let error) = next.apply(change, revision + 1) { throw error }
+        return next
+    }
+
     /// Makes all of the change, or none of it.
     mutating func apply(_ change: AccessChange, _ index: Revision) -> ApplyOutcome {
         var next = self

@@ -121,7 +121,7 @@ public struct Blocker: Hashable, Sendable {
         /// A token would have a higher role than its user.
         case roleTooHigh = "role_too_high"
         /// Restoring the backup's users would take the `admin` role from the client that asks for
-        /// the restore.
+        /// the restore, or a user would lose its last password.
         case locksOut = "locks_out"
         /// Slots that take writes now would refuse them.
         case stopsWrites = "stops_writes"

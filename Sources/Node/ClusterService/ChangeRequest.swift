@@ -23,6 +23,7 @@ extension ClusterService {
     ///
     /// - Throws: An error if the request contains invalid settings.
     package func change(_ request: ChangeRequest) throws(ClusterError) -> PlannedChange<Void> {
+        if receipt != nil { return .unchanged(()) }
         switch request {
         case .configure(let given):
             let settings = try published.normalized(given)

@@ -20,6 +20,9 @@ package struct ChangeTerms: Sendable {
     /// The idempotency key, of 1 to 64 printable characters. The change is made only once, however
     /// often it is requested with this key.
     package var key: IdempotencyKey?
+    /// Whether the key is stored in the Raft log. If false, only its form is checked, and a retry
+    /// runs like a new request.
+    package var storesKey = true
     /// The kinds of risk that the client accepts, so that they do not block the change. A subset of
     /// ``Blocker/Code/overrides``.
     package var overrides: Set<Blocker.Code> = []
@@ -98,6 +101,9 @@ extension ClusterService {
         on terms: ChangeTerms,
         _ useCase: (ClusterService) async throws -> PlannedChange<Result<Reply, any Error>>
     ) async throws -> RequestOutcome<Reply> {
+        try Self.check(terms.key?.text)
+        var terms = terms
+        if !terms.storesKey { terms.key = nil }
         let subject = try subject(of: terms)
         try authorize(.operator)
         let context = try await context(for: terms, about: subject)
@@ -126,7 +132,7 @@ extension ClusterService {
             else { throw error }
             return .done(try await useCase(with(first)).commit().get())
         }
-        if terms.key != nil, context.isOpen {
+        if terms.key != nil, context.isOpen, try view.state.repeatContext(for: terms.key) == nil {
             // The request changed nothing. Store its key with an empty entry, so that a retry also
             // changes nothing, even if the state is different by then.
             do { try await service.commit(.audit([])) } catch {
@@ -146,7 +152,6 @@ extension ClusterService {
     private func context(
         for terms: ChangeTerms, about subject: Precondition.Subject
     ) async throws(ClusterError) -> ChangeContext {
-        try Self.check(terms.key?.text)
         guard terms.key != nil || terms.revisions != nil || !terms.needsLeader else {
             return ChangeContext(
                 overrides: terms.overrides, dryRun: terms.isDryRun ? await dryRunReading() : nil)
@@ -180,6 +185,15 @@ extension ClusterService {
 
     /// The result of an earlier request with the same idempotency key; nil unless this is a retry.
     package var receipt: Receipt? { context?.receipt }
+
+    /// For a retry, a change that does nothing; nil for a first request.
+    ///
+    /// - Parameter awaitsMembers: Whether to wait until the members have applied the first request.
+    ///   The result has those that have not.
+    package func repetition(awaitsMembers: Bool = false) async -> PlannedChange<[NodeID]>? {
+        guard let receipt else { return nil }
+        return .unchanged(awaitsMembers ? await pendingNodes(of: receipt.id) : [])
+    }
 
     var isDryRun: Bool { context?.dryRun != nil }
 

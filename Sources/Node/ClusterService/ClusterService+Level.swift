@@ -35,6 +35,7 @@ extension ClusterService {
     package func raiseLevel(
         to number: Int, durability: ClusterSettings.Durability?
     ) async throws(ClusterError) -> PlannedChange<LevelStatus> {
+        if receipt != nil { return .unchanged(try await levelStatus()) }
         let state = try await stableState()
         var plan = ChangePlan(revision: state.revision)
         let choice = try Self.entry(choosing: durability, atLevel: number, in: state)
@@ -57,8 +58,15 @@ extension ClusterService {
         if blockers.isEmpty, needsChoice, durability == nil { throw .missingDurability }
         return PlannedChange(plan: { _ in plan }) { () throws(ClusterError) in
             if let refusal = plan.blockers.first { throw refusal }
-            try await commit(survey.command(raisingTo: level))
-            if let choice { try await commit(choice) }
+            if let choice, let key = context?.key {
+                // The key goes with the last entry, so that a retry completes a half-made change.
+                try await with(ChangeContext(condition: context?.condition))
+                    .commit(survey.command(raisingTo: level))
+                try await with(ChangeContext(key: key)).commit(choice)
+            } else {
+                try await commit(survey.command(raisingTo: level))
+                if let choice { try await commit(choice) }
+            }
             return try await levelStatus()
         }
     }

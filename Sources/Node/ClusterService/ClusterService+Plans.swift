@@ -127,6 +127,8 @@ package struct ChangePlan: Hashable, Sendable {
         case userErasesAllKeys
         /// Clients get the rights of this user without a password.
         case userIsOpen(String, role: AccessRole?)
+        /// The change of users or tokens closes at least one connection, or may do so.
+        case closesConnections(RevokedConnections)
     }
 
     /// What would stop an import or an export after it has begun.
@@ -160,6 +162,8 @@ package struct ChangePlan: Hashable, Sendable {
     package var shardRecovery: ShardRecoveryPreview?
     /// The client connections that would be closed; nil for other changes.
     package var clients: ClusterClients?
+    /// The Redis connections that a change of users or tokens would close; nil for other changes.
+    package var revoked: RevokedConnections?
     /// The fields of the spec that would change; nil unless the change stores a spec.
     package var changedFields: [FieldChange]?
     package var revision: Revision

@@ -178,6 +178,11 @@ extension ClusterService {
         case .clients(let query): return .clients(await ownClients(for: query))
         case .closeClients(let filter):
             return .closeClients(await published.clients?.close(filter) ?? ClosedClients())
+        case .revokedClients(let change):
+            return .revokedClients(try await ownRevokedCount(by: change))
+        case .passwordLogins(let user, let passwords):
+            let counts = published.clients?.countLogins(of: user, with: passwords)
+            return .passwordLogins(counts ?? passwords.map { _ in 0 })
         case .keys(let filter, let cursor, let budget):
             return .keys(try await scanHere(filter, from: cursor, budget: budget))
         case .streamEnd(let shard): return .streamEnd(try await leasedPosition(of: shard))

@@ -38,6 +38,9 @@ extension ClusterService {
     package func assignSlots(
         _ assignments: [SlotAssignment]
     ) async throws(ClusterError) -> PlannedChange<SlotReport> {
+        if receipt != nil {
+            return .unchanged(SlotReport(shards: assignments.map(\.shard), leftBehind: []))
+        }
         let view = try await viewToPlanOn()
         let left = leftBehind(by: assignments, in: view)
         return reviewed(in: view) { view throws(ClusterError) in

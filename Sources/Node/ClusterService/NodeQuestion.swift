@@ -23,6 +23,10 @@ package enum NodeQuestion: Hashable, Sendable {
     /// The node's Redis connections that match the query.
     case clients(ClientQuery)
     case closeClients(ClientFilter)
+    /// Asks how many Redis connections the change would close.
+    case revokedClients(AccessChange)
+    /// Asks how many connections of the user have logged in with each of these passwords.
+    case passwordLogins(user: String, [SecretHash])
     /// Continues a scan as far as the node can.
     case keys(KeyFilter, from: ScanCursor, KeyScan.Budget)
     /// Asks the shard's primary for the end of its replication stream.
@@ -43,8 +47,8 @@ package enum NodeQuestion: Hashable, Sendable {
         case .usage, .usageHistory, .latency, .memory, .boot, .streamEnd, .recovery: .seconds(1)
         case .hotKeys(let window, _, _): window + .seconds(3)
         case .slowCommands: .seconds(2)
-        case .clients: .seconds(2)
-        case .closeClients: ClosedClients.waitLimit + .seconds(2)
+        case .clients, .passwordLogins: .seconds(2)
+        case .closeClients, .revokedClients: ClosedClients.waitLimit + .seconds(2)
         case .keys: .seconds(2)
         case .importStatus: .milliseconds(500)
         case .exportSurvey: .seconds(40)
@@ -65,6 +69,8 @@ package enum NodeAnswer: Equatable, Sendable {
     case slowCommands([SlowCommand])
     case clients(ClientReport)
     case closeClients(ClosedClients)
+    case revokedClients(Int)
+    case passwordLogins([Int])
     case keys(KeyPage)
     case streamEnd(ReplicationPosition)
     case importStatus(ImportStatus)

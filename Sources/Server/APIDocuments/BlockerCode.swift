@@ -33,7 +33,7 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case limitReached = "limit_reached"
     /// A token would have a higher role than its user.
     case roleTooHigh = "role_too_high"
-    /// The users of a backup would lock out the client that restores them.
+    /// A restore of users would lock out its client, or a user would lose its last password.
     case locksOut = "locks_out"
     /// A token, library, function or restore point with this name already exists.
     case nameTaken = "name_taken"

@@ -24,8 +24,8 @@ import WireSpecimens
         #expect(
             kinds(draw.requests().map(\.1)) == Array(0...14) + [22, 23, 28, 30, 31, 33, 34, 38, 40])
         #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28, 30, 38, 40])
-        #expect(kinds(draw.questions()) == Array(0...8) + [20, 21, 22, 23, 30, 31, 32])
-        #expect(kinds(draw.answers()) == Array(0...8) + [20, 21, 22, 23, 30, 31, 32])
+        #expect(kinds(draw.questions()) == Array(0...8) + [20, 21, 22, 23, 24, 25, 30, 31, 32])
+        #expect(kinds(draw.answers()) == Array(0...8) + [20, 21, 22, 23, 24, 25, 30, 31, 32])
         #expect(kinds(draw.refusals()) == Array(0...7) + Array(9...14))
         #expect(kinds(draw.outcomes()) == Array(0...3))
     }

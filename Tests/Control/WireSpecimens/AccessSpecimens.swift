@@ -24,11 +24,11 @@ extension Draw {
         ["default", "a", "app:1@eu", "~"].randomElement(using: &generator)!
     }
 
-    private mutating func secretHash() -> SecretHash {
+    mutating func secretHash() -> SecretHash {
         SecretHash(words: .random(in: .min ... .max, using: &generator))
     }
 
-    private mutating func user() -> User {
+    mutating func user() -> User {
         var user = User(name: accessName())
         user.role = optional { $0.role() }
         user.isEnabled = bool()

@@ -28,6 +28,8 @@ extension Draw {
                 SlowCommandQuery(
                     kind: optional { _ in .largeReply }, order: .slowest, count: int(1...200))),
             .clients(clientQuery()), .closeClients(clientFilter()),
+            .revokedClients(.setUsers([user()])),
+            .passwordLogins(user: "shop", list(0...2) { $0.secretHash() }),
             .keys(filter, from: scanCursor(), scanBudget()), .streamEnd(shardID()),
             .importStatus(jobID()), .archive(.run), .archive(.catchUp), .archive(.probe("a/b")),
             .archive(.pause(counter())), .archive(.mark(counter())),
@@ -52,6 +54,7 @@ extension Draw {
             .slowCommands(list(0...2) { $0.slowCommand() }),
             .clients(clientReport()),
             .closeClients(ClosedClients(closedCount: amount(), pendingCount: amount())),
+            .revokedClients(amount()), .passwordLogins(list(0...2) { $0.amount() }),
             .streamEnd(ReplicationPosition(historyID: text(), offset: counter())),
             .importStatus(importStatus()), .archive(.done), .archive(.run(nil, trouble: text())),
             .archive(.counts(fewSlots(), ArchiveCounts())), .archive(.failed(error())),

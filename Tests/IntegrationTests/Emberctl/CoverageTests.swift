@@ -17,6 +17,7 @@ import Testing
         "getImport", "getKeyOperation", "getMigration", "getRebalance", "getRestore",
         // emberctl takes these items from their lists.
         "getToken", "getBackup", "getBackupSchedule", "getPause", "getRestorePoint",
+        "getPassword",
         // emberctl has the same facts from the topology, or from the operation.
         "listShards", "getSlot", "listOperationSlots",
         // emberctl asks for these by the id of a node.

@@ -35,6 +35,9 @@ import Testing
         #expect(plan["blockers"]?.array != nil, "\(plan)", sourceLocation: location)
         #expect(plan["blockers"]?.array?.first?["code"]?.string == code, sourceLocation: location)
         let shown = plan["warnings"]?.strings ?? []
+        // The other nodes of the stub do not say how many connections a restore of users closes.
+        let isUncertain = plan["closed_connections"]?["unreported_node_ids"]?[0] != nil
+        let warnings = warnings + (isUncertain ? ["did not respond"] : [])
         #expect(shown.elementsEqual(warnings) { $0.contains($1) }, sourceLocation: location)
         let reply = try await api.send(request)
         #expect((reply.status < 300) == (code == nil), "\(reply.text)", sourceLocation: location)
@@ -258,7 +261,9 @@ import Testing
             var dryRun = request
             dryRun.target += "?dry_run"
             let warnings = try await api.send(dryRun).json()["warnings"]?.strings ?? []
-            let expected = ["old (admin); enable each", "since: old; create new tokens"]
+            let expected = [
+                "old (admin); enable each", "since: old; create new tokens", "did not respond",
+            ]
             #expect(warnings.elementsEqual(expected) { $0.contains($1) }, "\(warnings)")
             #expect(try await api.send(request).json()["disabled_users"]?.strings == ["old"])
             let access = api.cluster.published.view.state.access

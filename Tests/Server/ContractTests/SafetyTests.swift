@@ -8,7 +8,8 @@ import Testing
 @Suite(.serialized) struct SafetyTests {
     private static let operations = (try? Contract.load().operations) ?? []
     private static let changes = operations.filter { $0.method != "GET" }.map(\.id)
-    private static let posts = operations.filter { $0.method == "POST" }.map(\.id)
+    /// These concern one node's process or files, so the log does not store their keys.
+    private static let local = ["cancelJoin", "deleteSetAside", "uploadImportData"]
     /// A comparison changes nothing, so it has no plan and is not in the audit.
     private static let comparison = "verifyShard"
 
@@ -65,8 +66,11 @@ import Testing
                 })
             var terms: Set =
                 operation.method == "GET" ? [] : ["DryRun", "Override", "IfMatch", "Reason"]
-            if operation.method == "POST" { terms.insert("IdempotencyKey") }
-            let all = ["DryRun", "Override", "IfMatch", "Reason", "IdempotencyKey"]
+            let keys = ["IdempotencyKey", "UnstoredIdempotencyKey"]
+            if operation.method != "GET" {
+                terms.insert(keys[Self.local.contains(operation.id) ? 1 : 0])
+            }
+            let all = ["DryRun", "Override", "IfMatch", "Reason"] + keys
             #expect(declared.intersection(all) == terms, "\(operation.id)")
         }
     }
@@ -102,7 +106,21 @@ import Testing
         }
     }
 
-    @Test(arguments: posts)
+    @Test(arguments: local)
+    func `a change of one node accepts a key, and does not store it`(id: String) async throws {
+        try await withRequest(of: id) { api, request, operation in
+            let empty = try await send(request, ["Idempotency-Key": ""], to: api, as: operation)
+            #expect(empty.status == 400)
+            for isDryRun in [true, false] {
+                let reply = try await send(
+                    request, ["Idempotency-Key": "k"], isDryRun: isDryRun, to: api, as: operation)
+                #expect(reply.status == 200, "\(reply.text)")
+            }
+            #expect(api.cluster.published.view.state.receipt(for: "k") == nil)
+        }
+    }
+
+    @Test(arguments: changes.filter { !local.contains($0) })
     func `a repeat has the first result and does nothing, and a key is for one request`(id: String)
         async throws
     {
@@ -119,6 +137,8 @@ import Testing
             #expect(api.effects == before)
 
             let key = ["Idempotency-Key": "mine"]
+            let dryRun = try await send(request, key, isDryRun: true, to: api, as: operation)
+            #expect(dryRun.status == 200 && api.effects == before, "\(dryRun.text)")
             let first = try await send(request, key, to: api, as: operation)
             #expect(first.status < 300, "\(first.text)")
             #expect(api.cluster.published.view.state.receipt(for: "mine") != nil)
@@ -129,7 +149,7 @@ import Testing
             let second = try await send(
                 repeated, key.merging(["If-Match": "\"999\""]) { $1 }, to: api, as: operation)
             #expect(second.status < 300, "\(second.text)")
-            for field in ["id", "leader_id", "term"] {
+            for field in ["object", "id", "leader_id", "term"] {
                 #expect(try second.json()[field] == first.json()[field])
             }
             #expect(api.effects == after)
@@ -161,7 +181,7 @@ import Testing
                     .request
                 var names = ["If-Unmodified-Since", "X-Idempotency-Key"]
                 names.append(operation.method == "GET" ? "If-Match" : "If-None-Match")
-                if operation.method != "POST" { names.append("Idempotency-Key") }
+                if operation.method == "GET" { names.append("Idempotency-Key") }
                 for name in names {
                     let reply = try await send(request, [name: "*"], to: api, as: operation)
                     #expect(reply.status == 400, "\(operation.id) ignores \(name)")

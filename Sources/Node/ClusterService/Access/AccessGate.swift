@@ -10,9 +10,7 @@ package final class AccessGate: Sendable {
     /// The users and tokens that are stored in the Raft log.
     private struct Decisions: Equatable {
         let cluster: ClusterID
-        let revision: Revision
-        let users: OrderedTable<User>
-        let tokens: OrderedTable<Token>
+        let access: AccessState
     }
 
     private struct State {
@@ -32,6 +30,16 @@ package final class AccessGate: Sendable {
         var table = AccessTable(
             users: OrderedTable(), tokens: [], bootstrapTokens: [], isOpen: true, isKnown: true)
         var observers: [@Sendable () -> Void] = []
+
+        func makeTable(of access: AccessState) -> AccessTable {
+            AccessTable(
+                users: access.users, tokens: access.tokens.filter { !$0.isExpired(at: time) },
+                bootstrapTokens: bootstrapTokens ?? [],
+                isOpen: bootstrapTokens == nil && !wasClosed,
+                isKnown: decisions != nil || !hasClusterSecret,
+                importPasswords: importPasswords.map { SecretHash(hashing: $0.utf8) },
+                cluster: decisions?.cluster)
+        }
     }
 
     private let state = Mutex(State())
@@ -39,6 +47,15 @@ package final class AccessGate: Sendable {
     let failures = Mutex(FailureLimiter())
 
     package var table: AccessTable { state.withLock { $0.table } }
+
+    /// The table that this node would have after the change.
+    ///
+    /// - Throws: Why the change does not fit the users that this node knows, as when it lags.
+    package func table(after change: AccessChange) throws(ClusterError) -> AccessTable {
+        let state = state.withLock { $0 }
+        let access = state.decisions?.access ?? AccessState()
+        return state.makeTable(of: try access.applying(change))
+    }
 
     /// Increases with every new ``table``; never 0. Read it before the table.
     package var generation: UInt64 { changes.load(ordering: .acquiring) }
@@ -94,6 +111,12 @@ package final class AccessGate: Sendable {
     /// The password with which an import logs in at the members; nil without a cluster secret.
     var importPassword: String? { state.withLock { $0.importPasswords.first } }
 
+    /// The keys for the ids of passwords, one for each cluster secret. A node without a secret has
+    /// one empty key, because its bus shows the hashes themselves to anybody.
+    var passwordIDKeys: [String] {
+        state.withLock { $0.importPasswords.isEmpty ? [""] : $0.importPasswords }
+    }
+
     /// - Parameter passwords: One for each cluster secret. Each is accepted, and the first is sent.
     package func setImportPasswords(_ passwords: [String]) {
         update { state in
@@ -126,33 +149,26 @@ package final class AccessGate: Sendable {
         let isFollowing =
             state.nodes[view.selfID] != nil || state.tombstones[view.selfID]?.mayReturn == true
         guard isFollowing, isAdmitted else { return known }
-        if let known, known.cluster == state.id, known.revision > state.access.revision,
+        if let known, known.cluster == state.id, known.access.revision > state.access.revision,
             !view.condition.knowsPast
         {
             return known
         }
-        return Decisions(
-            cluster: state.id, revision: state.access.revision, users: state.access.users,
-            tokens: state.access.tokens)
+        return Decisions(cluster: state.id, access: state.access)
     }
 
     /// Runs `change` under the lock, and rebuilds the access table if it returns true.
     private func update(_ change: (inout State) -> Bool) {
         let observers: [@Sendable () -> Void] = state.withLock { state in
             guard change(&state) else { return [] }
-            let users = state.decisions?.users ?? OrderedTable()
-            let time = state.time
-            let tokens = state.decisions?.tokens.filter { !$0.isExpired(at: time) } ?? []
-            if let user = users[User.defaultName] {
+            let access = state.decisions?.access ?? AccessState()
+            if let user = access.users[User.defaultName] {
                 state.wasClosed = !user.isEnabled || !user.needsNoPassword || user.role != .admin
             }
-            state.nextExpiry = tokens.compactMap(\.expiresAt).min() ?? .max
-            state.table = AccessTable(
-                users: users, tokens: tokens, bootstrapTokens: state.bootstrapTokens ?? [],
-                isOpen: state.bootstrapTokens == nil && !state.wasClosed,
-                isKnown: state.decisions != nil || !state.hasClusterSecret,
-                importPasswords: state.importPasswords.map { SecretHash(hashing: $0.utf8) },
-                cluster: state.decisions?.cluster)
+            let time = state.time
+            state.nextExpiry =
+                access.tokens.compactMap(\.expiresAt).filter { $0 > time }.min() ?? .max
+            state.table = state.makeTable(of: access)
             changes.wrappingAdd(1, ordering: .releasing)
             return state.observers
         }

@@ -44,6 +44,7 @@ extension ClusterService {
             plan.warnings = warnings + view.state.access.warnings(replacingBy: users, tokens)
             let others = users.filter { !disabled.contains($0.name) }
             plan.warnings += view.state.access.warnings(creating: others, tokens)
+            await addRevocations(by: .restore(users, tokens), in: view, to: &plan)
             return plan
         } commit: { () throws(ClusterError) in
             try await commit(command)

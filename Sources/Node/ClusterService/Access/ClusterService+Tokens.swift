@@ -86,11 +86,10 @@ extension ClusterService {
         named name: String
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome?> {
         try authorize(.admin)
-        if receipt != nil { return .unchanged(await outcome(count: 0)) }
         guard let token = try await stableState().access.tokens[name] else {
             return .unchanged(nil)
         }
-        let command = ClusterCommand.changeAccess(.deleteToken(name, revision: token.revision))
-        return entry(command).then { _ in await outcome(count: 1) }
+        let change = AccessChange.deleteToken(name, revision: token.revision)
+        return revocation(change).then { _ in await outcome(count: 1) }
     }
 }

@@ -60,8 +60,26 @@ extension ClusterService {
         named name: String, _ change: @escaping (inout User) throws(ClusterError) -> Void
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try authorize(.admin)
-        if receipt != nil { return await unchangedAccess() }
+        if let receipt {
+            try checkRetry(of: receipt, on: name, change)
+            return await unchangedAccess()
+        }
         return try await changeUser(named: name, attemptsLeft: Self.attemptLimit, change)
+    }
+
+    /// The digest of an idempotency key leaves out passwords, so a request with another password
+    /// looks like a retry. It must not report success. While the user is as the first request has
+    /// left it, a true retry would change none of its passwords.
+    private func checkRetry(
+        of receipt: Receipt, on name: String, _ change: (inout User) throws(ClusterError) -> Void
+    ) throws(ClusterError) {
+        guard let known = view.state.access.users[name], known.revision <= receipt.id else {
+            return
+        }
+        var user = known
+        guard (try? change(&user)) == nil || user.passwordHashes == known.passwordHashes else {
+            throw .idempotencyKeyReused(receipt.key.text)
+        }
     }
 
     private func changeUser(
@@ -76,13 +94,15 @@ extension ClusterService {
         if let refusal = user.refusal { throw refusal }
         if user == known { return await unchangedAccess() }
         try requireClusterSecret()
-        let command = ClusterCommand.changeAccess(.setUsers(withDefault([user], in: state)))
+        let access = AccessChange.setUsers(withDefault([user], in: state))
+        let command = ClusterCommand.changeAccess(access)
         return PlannedChange { view throws(ClusterError) in
             var plan = try ChangePlan(entry: command, in: view)
             if known?.hasSameRules(as: user) != true { plan.warnings += user.warnings }
             if user.isOpen, known?.isOpen != true || user.hasHigherRole(than: known) {
                 plan.warnings.append(.userIsOpen(name, role: user.role))
             }
+            await addRevocations(by: access, in: view, to: &plan)
             return plan
         } commit: { () throws(ClusterError) in
             do throws(ClusterError) { try await commit(command) } catch {
@@ -141,7 +161,7 @@ extension ClusterService {
         AccessOutcome
     > {
         try await deleteUsers([name]).then { outcome throws(ClusterError) in
-            guard outcome.count > 0 || receipt != nil else { throw .unknownUser(name) }
+            guard outcome.count > 0 else { throw .unknownUser(name) }
             return outcome
         }
     }
@@ -157,7 +177,7 @@ extension ClusterService {
         let state = try await stableState()
         let known = Set(names.filter { state.access.users[$0] != nil }).sorted()
         guard !known.isEmpty else { return await unchangedAccess() }
-        return entry(.changeAccess(.deleteUsers(known))).then { _ in
+        return revocation(.deleteUsers(known)).then { _ in
             await outcome(count: known.count)
         }
     }

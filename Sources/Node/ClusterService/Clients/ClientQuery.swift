@@ -1,7 +1,7 @@
 // Queries about the Redis connections of a node. The node itself filters, groups, sorts and
 // truncates the list, because it can have far more connections than fit into an answer on the bus.
 
-import EmberCluster
+package import EmberCluster
 
 /// Selects the connections that match all of its values.
 package struct ClientFilter: Hashable, Sendable {
@@ -109,8 +109,8 @@ package struct ClientQuery: Hashable, Sendable {
     }
 }
 
-/// The Redis connections of this node. Neither call waits for an I/O thread or for the keys, so
-/// both work while a slow command keeps the node busy.
+/// The Redis connections of this node. No call waits long for an I/O thread or for the keys, so
+/// all return while a slow command keeps the node busy.
 package protocol NodeClients: Sendable {
     /// Lists or groups the connections that match the query. It takes some milliseconds with 10,000
     /// connections.
@@ -119,4 +119,11 @@ package protocol NodeClients: Sendable {
     /// Closes the connections that match. Returns when they are closed, or after
     /// ``ClosedClients/waitLimit``.
     func close(_ filter: ClientFilter) async -> ClosedClients
+
+    /// The number of connections that would be closed if `table` took effect. Nil if an I/O thread
+    /// is busy for longer than ``ClosedClients/waitLimit``.
+    func countRevoked(by table: AccessTable) async -> Int?
+
+    /// For each password, the number of the user's connections that have logged in with it.
+    func countLogins(of user: String, with passwords: [SecretHash]) -> [Int]
 }

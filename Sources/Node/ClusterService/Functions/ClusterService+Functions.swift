@@ -15,6 +15,9 @@ extension ClusterService {
         named name: String, to source: [UInt8]
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try authorize(.admin)
+        if let repetition = await repetition(awaitsMembers: true) {
+            return repetition.then { AccessOutcome(count: 0, pending: $0) }
+        }
         let own = try LibraryCompiler.name(of: source)
         guard own.hasSameBytes(as: name) else {
             throw .invalidLibrary(

@@ -23,6 +23,7 @@ extension ClusterService {
     package func changeSpec(
         attemptLimit: Int = 32, _ edit: @escaping SpecEdit
     ) async throws(ClusterError) -> PlannedChange<Void> {
+        if receipt != nil { return .unchanged(()) }
         guard attemptLimit > 0 else { throw .overloaded }
         let state = try await viewToPlanOn().state
         let spec = try edit(state.automation.spec)
@@ -48,11 +49,11 @@ extension ClusterService {
     /// Returns a copy of the service that commits its change only if `condition` holds. A
     /// precondition that the client has sent takes precedence.
     private func expecting(_ condition: Precondition) -> ClusterService {
-        precondition(context?.key == nil, "\(caller.action) takes no idempotency key")
-        return with(
+        with(
             ChangeContext(
-                condition: context?.condition ?? condition, overrides: context?.overrides ?? [],
-                dryRun: context?.dryRun))
+                key: context?.key, condition: context?.condition ?? condition,
+                overrides: context?.overrides ?? [], dryRun: context?.dryRun,
+                repeatsJob: context?.repeatsJob ?? false))
     }
 }
 

@@ -26,6 +26,12 @@ extension NodeAnswer: WireCodable {
         case .keys(let page): writer.kind(4, page)
         case .clients(let report): writer.kind(21, report)
         case .closeClients(let closed): writer.kind(22, closed)
+        case .revokedClients(let count):
+            writer.uint8(24)
+            writer.amount(count)
+        case .passwordLogins(let counts):
+            writer.uint8(25)
+            writer.list(counts) { $0.amount($1) }
         case .streamEnd(let position): writer.kind(5, position)
         case .importStatus(let status): writer.kind(6, status)
         case .archive(let answer): writer.kind(7, answer)
@@ -65,6 +71,13 @@ extension NodeAnswer: WireCodable {
         case 32: self = .dataOrigin(try reader.counter("origin"))
         case 21: self = .clients(try reader.value())
         case 22: self = .closeClients(try reader.value())
+        case 24: self = .revokedClients(try reader.amount("connections"))
+        case 25:
+            var counts: [Int] = []
+            for _ in 0..<(try reader.count("passwords", limit: User.passwordLimit)) {
+                counts.append(try reader.amount("connections"))
+            }
+            self = .passwordLogins(counts)
         case let kind: throw reader.error("answer", .unknownKind(UInt64(kind)))
         }
     }

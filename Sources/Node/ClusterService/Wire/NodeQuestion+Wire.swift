@@ -12,6 +12,8 @@
 //  21 clients        ClientQuery
 //  22 close clients  ClientFilter
 //  23 slow commands  SlowCommandQuery
+//  24 revoked       the entry of an AccessChange
+//  25 logins        user, list of password hashes
 //  30 recovery       RecoveryStep
 
 import ArchiveReplay
@@ -38,6 +40,11 @@ extension NodeQuestion: WireCodable {
             writer.value(budget)
         case .clients(let query): writer.kind(21, query)
         case .closeClients(let filter): writer.kind(22, filter)
+        case .revokedClients(let change): writer.kind(24, ClusterCommand.changeAccess(change))
+        case .passwordLogins(let user, let passwords):
+            writer.uint8(25)
+            writer.text(user)
+            writer.list(passwords)
         case .streamEnd(let shard): writer.kind(5, shard)
         case .importStatus(let job): writer.kind(6, job)
         case .archive(let question): writer.kind(7, question)
@@ -77,6 +84,15 @@ extension NodeQuestion: WireCodable {
         case 32: self = .dataOrigin
         case 21: self = .clients(try reader.value())
         case 22: self = .closeClients(try reader.value())
+        case 24:
+            guard case .changeAccess(let change) = try reader.value(as: ClusterCommand.self) else {
+                throw reader.error("entry", .malformed("not a change of users or tokens"))
+            }
+            self = .revokedClients(change)
+        case 25:
+            self = .passwordLogins(
+                user: try reader.text("user", limit: User.nameByteLimit),
+                try reader.list("passwords", limit: User.passwordLimit))
         case let kind: throw reader.error("question", .unknownKind(UInt64(kind)))
         }
     }

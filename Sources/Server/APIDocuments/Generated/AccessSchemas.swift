@@ -33,6 +33,69 @@ public struct IdentityDocument: Codable, Hashable, Sendable {
     }
 }
 
+/// One password of a user. Replies never include the password or its hash.
+public struct PasswordDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `password`.
+    public private(set) var object: String? = "password"
+    /// Names the password, and does not help to guess it. The ID changes when you rotate the
+    /// cluster secret.
+    public var id: String
+    /// The name of its user.
+    public var user: String
+    /// Only in the list: the open Redis connections that logged in with this password, on all nodes
+    /// that responded.
+    public var connection_count: Int?
+    /// Only in the reply to a change: the nodes that did not confirm it within two seconds. They
+    /// keep using the previous state until the change reaches them.
+    public var pending_node_ids: [String]?
+
+    package init(
+        id: String,
+        user: String,
+        connection_count: Int? = nil,
+        pending_node_ids: [String]? = nil
+    ) {
+        self.id = id
+        self.user = user
+        self.connection_count = connection_count
+        self.pending_node_ids = pending_node_ids
+    }
+}
+
+/// A page of a user's passwords.
+public struct PasswordListDocument: Codable, Hashable, Sendable {
+    /// The items on this page, oldest first.
+    public var passwords: [PasswordDocument]
+    /// The nodes that did not respond, or run an older version. Their connections are not counted.
+    public var unreported_node_ids: [String]
+    /// Pass this as `page_token` to get the next page. Null on the last page.
+    @Nullable public var next_page_token: String?
+
+    package init(
+        passwords: [PasswordDocument],
+        unreported_node_ids: [String],
+        next_page_token: String? = nil
+    ) {
+        self.passwords = passwords
+        self.unreported_node_ids = unreported_node_ids
+        self.next_page_token = next_page_token
+    }
+}
+
+/// The password to add. Set exactly one of the fields.
+public struct PasswordRequestDocument: Codable, Hashable, Sendable {
+    /// The plaintext password.
+    public var password: String?
+    /// The SHA-256 hash of the password, so that you do not have to send the plaintext.
+    public var password_hash: String?
+
+    /// Creates the document. The server validates the values.
+    public init(password: String? = nil, password_hash: String? = nil) {
+        self.password = password
+        self.password_hash = password_hash
+    }
+}
+
 /// A bearer token. The cluster stores only a hash of the secret, and never returns the hash.
 public struct TokenDocument: Codable, Hashable, Sendable {
     /// The type of this document. Always `token`.

@@ -285,6 +285,19 @@ public struct ChangeResultDocument: Codable, Hashable, Sendable {
     }
 }
 
+/// The Redis connections that a change of users or tokens would close.
+public struct ClosedConnectionsDocument: Codable, Hashable, Sendable {
+    /// The sum over all nodes that responded.
+    public var connection_count: Int
+    /// The nodes that did not respond, or run an older version. They may close further connections.
+    public var unreported_node_ids: [String]
+
+    package init(connection_count: Int, unreported_node_ids: [String]) {
+        self.connection_count = connection_count
+        self.unreported_node_ids = unreported_node_ids
+    }
+}
+
 /// The state of the cluster, as the responding node sees it.
 public struct ClusterDocument: Codable, Hashable, Sendable {
     /// The type of this document. Always `cluster`.
@@ -453,6 +466,9 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
     public var export: ExportPreviewDocument?
     /// Beta. For closing clients: the connections that match now, with the 20 largest groups.
     public var clients: ClientsDocument?
+    /// Beta. For a change of users or a revoked token: the Redis connections that it would close
+    /// now.
+    public var closed_connections: ClosedConnectionsDocument?
     /// For a change to the spec: the fields whose values would change.
     public var changed_fields: [FieldChangeDocument]?
 
@@ -468,6 +484,7 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
         `import`: ImportPreviewDocument? = nil,
         export: ExportPreviewDocument? = nil,
         clients: ClientsDocument? = nil,
+        closed_connections: ClosedConnectionsDocument? = nil,
         changed_fields: [FieldChangeDocument]? = nil
     ) {
         self.steps = steps
@@ -481,6 +498,7 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
         self.`import` = `import`
         self.export = export
         self.clients = clients
+        self.closed_connections = closed_connections
         self.changed_fields = changed_fields
     }
 }

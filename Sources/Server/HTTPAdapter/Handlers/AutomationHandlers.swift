@@ -29,8 +29,11 @@ extension ControlHandlers {
         return try self.pause(pause, reading)
     }
 
-    func setPause(_ request: HTTPRequest) throws -> Change {
+    func setPause(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
+        if let repetition = await service.repetition() {
+            return repetition.replying { _ in try getPause(request, localReading) }
+        }
         let pause = try request.json(PauseRequestDocument.self).pause(
             of: try scope(request), by: origin(of: request), at: service.wallMilliseconds())
         return try service.change(.automate(.pause(pause))).replying {

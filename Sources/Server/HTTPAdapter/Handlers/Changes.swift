@@ -21,22 +21,32 @@ extension ControlHandlers {
     /// ``Problem`` or a `ClusterError`.
     typealias ChangeHandler = @Sendable (ControlHandlers) -> (HTTPRequest) async throws -> Change
 
-    func changing(_ subject: RouteRow.Subject, by handler: @escaping ChangeHandler)
-        -> Route.Choosing
-    {
-        { request in
-            .later { () async throws(Problem) in try await change(subject, request, by: handler) }
+    func changing(
+        _ subject: RouteRow.Subject, at row: RouteRow, by handler: @escaping ChangeHandler
+    ) -> Route.Choosing {
+        { [traits = row.traits] request in
+            .later { () async throws(Problem) in
+                try await change(subject, traits, request, by: handler)
+            }
         }
     }
 
     private func change(
-        _ subject: RouteRow.Subject, _ request: HTTPRequest, by handler: ChangeHandler
+        _ subject: RouteRow.Subject, _ traits: RouteRow.Traits, _ request: HTTPRequest,
+        by handler: ChangeHandler
     ) async throws(Problem) -> HTTPResponse {
         var caller = try caller(of: request)
         caller.reason = try request.reason
-        let terms = try terms(of: request, about: subject, by: caller)
+        var terms = try terms(of: request, about: subject, by: caller)
+        terms.storesKey = !traits.contains(.storesNoKey)
         do {
             let outcome = try await service.acting(for: caller).perform(on: terms) { service in
+                // What the first request has deleted is gone, so its handler would reply with 404.
+                if request.method == .delete, !traits.contains(.repliesWithResource),
+                    let repetition = await service.repetition(awaitsMembers: subject.awaitsMembers)
+                {
+                    return repetition.replying { try changeResult(pending: $0.map(\.description)) }
+                }
                 var handlers = self
                 handlers.service = service
                 return try await handler(handlers)(request)

@@ -47,7 +47,7 @@ extension ControlHandlers {
             handler = reading(versioned)
         case .change(let change, let subject, let accepted):
             body = accepted
-            handler = changing(subject, by: change)
+            handler = changing(subject, at: row, by: change)
         }
         handler = forwarding(row, handler, sharing: replies)
         if row.traits.contains(.polls) { handler = polls.versioning(handler) }

@@ -32,6 +32,10 @@ extension DryRunDocument {
         export = change.export.map(ExportPreviewDocument.init)
         shard_recovery = change.shardRecovery.map(ShardRecoveryDocument.init)
         clients = change.clients.map(ClientsDocument.init)
+        closed_connections = change.revoked.map {
+            ClosedConnectionsDocument(
+                connection_count: $0.count, unreported_node_ids: $0.unreported.map(\.description))
+        }
         changed_fields = change.changedFields?.map {
             FieldChangeDocument(name: $0.name, old_value: $0.oldValue, new_value: $0.newValue)
         }
@@ -146,6 +150,7 @@ extension ChangePlan.Warning {
         case .keepsDefaultUser, .opensAllDatabases, .userCannotFindNodes, .userErasesAllKeys,
             .userIsOpen, .keepsToken:
             accessMessage
+        case .closesConnections(let revoked): revoked.message
         case .losesLatestWrites: "writes that the new primary has not received will be lost"
         case .takesIncompleteData:
             "no replica has complete data; any data missing on the new primary will be lost"
@@ -276,5 +281,18 @@ extension ChangePlan.Warning {
             """
         default: preconditionFailure("\(self) is not a warning about access")
         }
+    }
+}
+
+extension RevokedConnections {
+    fileprivate var message: String {
+        let connections = count == 1 ? "1 client connection" : "\(count) client connections"
+        guard !unreported.isEmpty else { return "this change closes \(connections)" }
+        let more = unreported.count > 10 ? " and \(unreported.count - 10) more" : ""
+        let names = unreported.prefix(10).map(\.short).joined(separator: ", ") + more
+        return """
+            this change closes \(connections) on the nodes that responded, and an unknown number \
+            on these nodes, which did not respond or run an older version: \(names)
+            """
     }
 }

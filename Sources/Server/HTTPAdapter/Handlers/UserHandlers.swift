@@ -7,7 +7,6 @@ import ClusterService
 import EmberCluster
 import HTTPServer
 import HostSystem
-import SecretHashing
 
 extension ControlHandlers {
     func getIdentity(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
@@ -97,7 +96,7 @@ extension ControlHandlers {
         }
     }
 
-    private func user(named name: String, in reading: Reading) throws(Problem) -> User {
+    func user(named name: String, in reading: Reading) throws(Problem) -> User {
         guard let user = service.user(named: name, in: reading.view.state) else {
             throw problem(.unknownUser(name))
         }
@@ -145,17 +144,10 @@ extension UserRequestDocument {
         get throws(Problem) {
             var hashes: [SecretHash] = []
             for (position, password) in (passwords ?? []).enumerated() {
-                guard !password.isEmpty else {
-                    throw Problem(fault: "must not be empty", at: "/passwords/\(position)")
-                }
-                hashes.append(SecretHash(hashing: password.utf8))
+                hashes.append(try SecretHash(password: password, at: "/passwords/\(position)"))
             }
             for (position, text) in (password_hashes ?? []).enumerated() {
-                guard let hash = SecretHash(hex: text) else {
-                    throw Problem(
-                        fault: "must be 64 hexadecimal digits", at: "/password_hashes/\(position)")
-                }
-                hashes.append(hash)
+                hashes.append(try SecretHash(digits: text, at: "/password_hashes/\(position)"))
             }
             var seen = Set<SecretHash>()
             return hashes.filter { seen.insert($0).inserted }

@@ -20,6 +20,12 @@ struct RouteRow: Sendable {
         /// The read is answered on the server's thread, and for each request by itself: it is a
         /// stream, or monitoring must get it at once. The same holds for reads that need no role.
         static let direct = Traits(rawValue: 1 << 4)
+        /// The change concerns only one node's process or files, and needs no leader. So the log
+        /// does not store its idempotency key, and a retry must be harmless by itself.
+        static let storesNoKey = Traits(rawValue: 1 << 5)
+        /// The `DELETE` replies with a resource, so its handler also answers a retry. Any other
+        /// retried `DELETE` gets a `ChangeResult`, without a call of its handler.
+        static let repliesWithResource = Traits(rawValue: 1 << 6)
     }
 
     /// The node that has the answer. Any other one forwards the request to it (see
@@ -52,6 +58,14 @@ struct RouteRow: Sendable {
         /// The one of this kind that the path names.
         case node, shard, job, user, token, library
         case inBody(@Sendable (HTTPRequest) throws(Problem) -> Precondition.Subject)
+
+        /// Whether a change of it waits until all members have applied it.
+        var awaitsMembers: Bool {
+            switch self {
+            case .user, .token, .library: true
+            case .topology, .lastKnownTopology, .spec, .node, .shard, .job, .inBody: false
+            }
+        }
     }
 
     enum Handler: Sendable {

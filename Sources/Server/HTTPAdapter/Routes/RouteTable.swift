@@ -31,7 +31,7 @@ extension ControlHandlers {
                 .change(Self.dismissFinding, of: .topology)),
             Row(
                 .delete, "/v1/cluster/join", "cancelJoin", .operator,
-                .change(Self.cancelJoin, of: .topology), .standalone),
+                .change(Self.cancelJoin, of: .topology), [.standalone, .storesNoKey]),
             Row(
                 .get, "/v1/cluster/feature_level", "getFeatureLevel", .viewer,
                 .later(getFeatureLevel)),
@@ -164,7 +164,7 @@ extension ControlHandlers {
                 .change(Self.assignSlots, of: .topology, body: .slotRanges), .standalone),
             Row(
                 .delete, "/v1/slots/assignments", "unassignSlots", .operator,
-                .change(Self.unassignSlots, of: .topology)),
+                .change(Self.unassignSlots, of: .topology), .repliesWithResource),
             Row(
                 .delete, "/v1/slots/closures", "reopenSlots", .admin,
                 .change(Self.reopenSlots, of: .topology)),
@@ -217,7 +217,7 @@ extension ControlHandlers {
             Row(.get, "/v1/imports/{id}", "getImport", .viewer, .operation(.keyImport), .waits),
             Row(
                 .put, "/v1/imports/{id}/data", "uploadImportData", .admin,
-                .change(Self.uploadImportData, of: .job, body: .uploadPiece)),
+                .change(Self.uploadImportData, of: .job, body: .uploadPiece), .storesNoKey),
             Row(
                 .post, "/v1/exports", "startExport", .admin,
                 .change(Self.startExport, of: .topology, body: .json()), .waits),
@@ -378,7 +378,8 @@ extension ControlHandlers {
                 [.polls, .standalone], at: .inQuery),
             Row(
                 .delete, "/v1/set_aside/{id}", "deleteSetAside", .admin,
-                .change(Self.deleteSetAside, of: .topology), .standalone, at: .inQuery),
+                .change(Self.deleteSetAside, of: .topology), [.standalone, .storesNoKey],
+                at: .inQuery),
             Row(
                 .get, "/v1/function_libraries", "listLibraries", .viewer, .read(listLibraries),
                 .polls),
@@ -413,6 +414,19 @@ extension ControlHandlers {
             Row(
                 .delete, "/v1/users/{name}", "deleteUser", .admin,
                 .change(Self.deleteUser, of: .user)),
+            Row(
+                .get, "/v1/users/{name}/passwords", "listPasswords", .admin, .later(listPasswords),
+                .polls),
+            Row(
+                .post, "/v1/users/{name}/passwords", "createPassword", .admin,
+                .change(Self.createPassword, of: .user, body: .user)),
+            Row(
+                .delete, "/v1/users/{name}/passwords", "deleteOtherPasswords", .admin,
+                .change(Self.deleteOtherPasswords, of: .user)),
+            Row(.get, "/v1/users/{name}/passwords/{id}", "getPassword", .admin, .read(getPassword)),
+            Row(
+                .delete, "/v1/users/{name}/passwords/{id}", "deletePassword", .admin,
+                .change(Self.deletePassword, of: .user)),
             Row(.get, "/v1/tokens", "listTokens", .admin, .read(listTokens), .polls),
             Row(
                 .post, "/v1/tokens", "createToken", .admin,

@@ -23,8 +23,8 @@ extension HTTPRequest {
         switch name {
         case "if-match" where method.isRead:
             "is only valid for requests that make a change; use If-None-Match for reads"
-        case "idempotency-key" where method != .post:
-            "is only valid with POST; use If-Match to retry this request safely"
+        case "idempotency-key" where method.isRead:
+            "is only valid for requests that make a change; a read is always safe to retry"
         case "if-unmodified-since", "if-range":
             "is not supported; use If-Match with an ETag for a conditional change"
         // A cache may send these two with any read, and a whole reply is always right.
@@ -60,7 +60,9 @@ extension HTTPRequest {
             .map { "\($0.name)=\($0.value ?? [])" }.sorted()
         let json = try? JSONReader.read(
             CanonicalJSON.self, from: body, sizeLimit: body.count, unknownFields: .ignored)
-        let parts = [user, path, json?.text ?? "\(body.count)"] + query
+        // The log has digests of `POST` requests from 0.8.0, which do not include the method.
+        let target = method == .post ? path : "\(method.rawValue) \(path)"
+        let parts = [user, target, json?.text ?? "\(body.count)"] + query
         // FNV-1a. A collision harms only the client that has chosen both requests.
         let fingerprint = parts.joined(separator: "\0").utf8.reduce(0xCBF2_9CE4_8422_2325 as UInt64)
         { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }

@@ -131,6 +131,12 @@ extension RESPConnection {
         info.details.withLock { details in
             details.user = user?.name ?? User.defaultName
             details.rights = rights
+            switch user == nil ? nil : login?.credential {
+            case .password(let hash)?: details.password = hash
+            // The session of `default` stands for its earlier login.
+            case .session?: break
+            case .some(.none), .token?, .certificate?, nil: details.password = nil
+            }
         }
         user == nil ? beginLimits() : endLimits()
         if login != nil, user == nil { revoke() }
@@ -147,11 +153,22 @@ extension RESPConnection {
     /// A client that has revoked its own login still gets the reply to that.
     func closeIfRevoked(_ context: ChannelHandlerContext) {
         renewLogin()
-        if hasLostRightToCopy { revoke() }
+        if !allowsCopy(under: access) { revoke() }
         let changesUsers = [.setUser, .deleteUser].contains(lastCommand)
         guard access.isRevoked, !(changesUsers && inbound.isWaiting)
         else { return }
         context.close(promise: nil)
+    }
+
+    /// Whether ``closeIfRevoked(_:)`` would close this connection under other users and tokens.
+    func wouldBeRevoked(in table: AccessTable, compile: (User) -> Permissions) -> Bool {
+        guard !access.isRevoked else { return false }
+        var next = access
+        let user = next.renew(
+            access.login, certificateName: info.details.withLock { $0.certificateName }, in: table,
+            generation: access.generation, compile: compile)
+        return access.login != nil && user == nil || !allowsCopy(under: next)
+            || next.permissions !== access.permissions && !allowsStreams(under: next.permissions)
     }
 
     /// Checks a password. After a failure the client stays who it was.

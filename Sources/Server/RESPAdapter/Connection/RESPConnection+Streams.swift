@@ -36,22 +36,30 @@ struct ClientRights: Sendable {
 extension RESPConnection {
     /// The connection has got other permissions.
     func checkStreams() {
-        let permissions = access.permissions
-        guard permissions?.isUnrestricted != true else { return }
-        let (isMonitor, tracks) = info.details.withLock { ($0.isMonitor, $0.tracking != nil) }
-        guard isMonitor || tracks || subscriptions.isActive else { return }
-        guard let permissions, !isMonitor || permissions.allows(.monitor, words("monitor")),
-            !tracks || permissions.allowsTracking, Subscriber(self).isPermitted(by: permissions)
-        else { return revoke() }
+        guard allowsStreams(under: access.permissions) else { return revoke() }
+        guard let permissions = access.permissions, !permissions.isUnrestricted,
+            !permissions.readsAllKeys, info.details.withLock({ $0.tracking != nil })
+        else { return }
         // The client may have cached keys of which it will not hear any more.
-        if tracks, !permissions.readsAllKeys { info.invalidate(nil, among: server.registry) }
+        info.invalidate(nil, among: server.registry)
     }
 
-    /// Whether `SYNC` is sending the keys to a client that could not ask for them now.
-    var hasLostRightToCopy: Bool {
-        guard lastCommand == .sync, inbound.isWaiting else { return false }
-        return Client(self).role != .admin
-            || access.permissions?.allows(.sync, words("sync")) != true
+    /// Whether a client with these permissions could begin all streams of this connection.
+    func allowsStreams(under permissions: Permissions?) -> Bool {
+        guard permissions?.isUnrestricted != true else { return true }
+        let (isMonitor, tracks) = info.details.withLock { ($0.isMonitor, $0.tracking != nil) }
+        guard isMonitor || tracks || subscriptions.isActive else { return true }
+        guard let permissions else { return false }
+        return (!isMonitor || permissions.allows(.monitor, words("monitor")))
+            && (!tracks || permissions.allowsTracking)
+            && Subscriber(self).isPermitted(by: permissions)
+    }
+
+    /// False if `SYNC` is sending the keys, and a client with this login could not ask for them.
+    func allowsCopy(under access: ConnectionAccess) -> Bool {
+        guard lastCommand == .sync, inbound.isWaiting else { return true }
+        return access.login?.principal.role == .admin
+            && access.permissions?.allows(.sync, words("sync")) == true
     }
 }
 

@@ -174,6 +174,7 @@ final class RESPConnection: ChannelInboundHandler {
             access.endHandshake()
             return logOut()
         }
+        if let probe = event as? RevocationProbe { return probe.examine(self) }
         if event is AccessChanged {
             closeIfRevoked(context)
             return resumeWait()

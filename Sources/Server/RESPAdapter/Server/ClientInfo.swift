@@ -10,6 +10,8 @@ final class ClientInfo: Sendable {
         var name = ""
         /// `default` also before authentication, as in Redis.
         var user = User.defaultName
+        /// The password with which the client has logged in; nil for any other login.
+        var password: SecretHash?
         var rights = ClientRights()
         var libraryName = ""
         var libraryVersion = ""

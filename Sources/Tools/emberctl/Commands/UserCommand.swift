@@ -8,7 +8,9 @@ struct UserCommand: ParsableCommand {
             A user's role controls cluster administration. Its rules control access to commands \
             and keys, as in a Redis ACL. Users require a cluster secret on the nodes.
             """,
-        subcommands: [List.self, Show.self, Create.self, Update.self, Delete.self],
+        subcommands: [
+            List.self, Show.self, Create.self, Update.self, Delete.self, PasswordCommand.self,
+        ],
         defaultSubcommand: List.self)
 
     struct List: ParsableCommand {
@@ -167,7 +169,7 @@ struct UserOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             A file with a password, or - for standard input. May be repeated. Replaces all \
-            existing passwords.
+            existing passwords; to keep them, use 'emberctl user password add'.
             """,
             valueName: "file"), completion: .file())
     var passwordFile: [String] = []

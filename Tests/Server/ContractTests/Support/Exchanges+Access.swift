@@ -73,6 +73,55 @@ extension Exchanges {
                     cluster.addUsers()
                     cluster.follow { $0.refusal = .blocked([]) }
                 }
+            } + passwords
+    }()
+
+    static let oldPassword = SecretHash(hashing: "old".utf8)
+    static let newPassword = SecretHash(hashing: "new".utf8)
+
+    /// Also makes the user `shop`, with ``oldPassword`` and ``newPassword``.
+    @Sendable static func addShop(_ cluster: StubCluster) {
+        cluster.addUsers()
+        var user = User(name: "shop")
+        user.isEnabled = true
+        user.passwordHashes = [oldPassword, newPassword]
+        cluster.apply(.changeAccess(.setUsers([user])))
+    }
+
+    private static let passwords: [Exchange] = {
+        let list = "/v1/users/shop/passwords"
+        let unknown = "/v1/users/nobody/passwords"
+        let id = oldPassword.passwordID(of: "shop", key: "")
+        let (one, others) = ("\(list)/\(id)", "\(list)?keep=\(id)")
+        let body = #"{"password":"third"}"#
+        let stale = ["If-Match": "\"1\""]
+        let rows: [(String, Int, Request)] = [
+            ("listPasswords", 200, .get(list)), ("listPasswords", 404, .get(unknown)),
+            ("listPasswords", 304, .get(list, ["If-None-Match": "*"])),
+            ("getPassword", 200, .get(one)), ("getPassword", 404, .get(list + "/0")),
+            ("getPassword", 304, .get(one, ["If-None-Match": "*"])),
+            ("createPassword", 201, .post(list, body)),
+            ("createPassword", 200, .post(list, #"{"password_hash":"\#(oldPassword.hex)"}"#)),
+            ("createPassword", 400, .post(list, "{}")),
+            ("createPassword", 404, .post(unknown, body)),
+            ("createPassword", 412, .post(list, body, stale)),
+            ("deletePassword", 200, .delete(one)), ("deletePassword", 404, .delete(list + "/0")),
+            ("deletePassword", 412, .delete(one, stale)),
+            ("deleteOtherPasswords", 200, .delete(others)),
+            ("deleteOtherPasswords", 400, .delete(list)),
+            ("deleteOtherPasswords", 404, .delete(list + "?keep=0")),
+            ("deleteOtherPasswords", 412, .delete(others, stale)),
+        ]
+        let refused: [(String, Request)] = [
+            ("createPassword", .post(list, body)), ("deletePassword", .delete(one)),
+            ("deleteOtherPasswords", .delete(others)),
+        ]
+        return rows.map { Exchange($0, $1, $2, setUp: addShop) }
+            + refused.map { operation, request in
+                Exchange(operation, 422, request) { cluster in
+                    addShop(cluster)
+                    cluster.follow { $0.refusal = .blocked([]) }
+                }
             }
     }()
 }

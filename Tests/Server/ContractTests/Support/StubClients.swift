@@ -1,7 +1,9 @@
 import ClusterService
+import EmberCluster
 import Synchronization
 
-/// A node with one busy connection, which comes back whenever it is closed.
+/// A node with one busy connection, which comes back whenever it is closed. Its previews count six
+/// connections that have logged in as `shop` with ``Exchanges/oldPassword``.
 final class StubClients: NodeClients {
     private let closings = Atomic<Int>(0)
 
@@ -27,6 +29,15 @@ final class StubClients: NodeClients {
     func close(_ filter: ClientFilter) async -> ClosedClients {
         closings.wrappingAdd(1, ordering: .relaxed)
         return ClosedClients(closedCount: 1)
+    }
+
+    func countRevoked(by table: AccessTable) async -> Int? {
+        guard let user = table.user(named: "shop") else { return 0 }
+        return user.isEnabled && user.passwordHashes.contains(Exchanges.oldPassword) ? 0 : 6
+    }
+
+    func countLogins(of user: String, with passwords: [SecretHash]) -> [Int] {
+        passwords.map { $0 == Exchanges.oldPassword ? 6 : 0 }
     }
 }
 
