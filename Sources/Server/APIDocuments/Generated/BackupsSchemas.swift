@@ -224,8 +224,9 @@ public struct BackupScheduleListDocument: Codable, Hashable, Sendable {
 public struct BackupScheduleRequestDocument: Codable, Hashable, Sendable {
     /// If present, this must match the name in the path.
     public var name: String?
-    /// A five-field cron expression in UTC, as in `crontab(5)` but without month or day names. You
-    /// can also use `@hourly`, `@daily`, `@weekly` or `@monthly`.
+    /// A five-field cron expression in UTC, as in `crontab(5)`. Names such as `JAN` and `MON-FRI`
+    /// are stored as numbers. You can also use `@hourly`, `@daily`, `@weekly`, `@monthly` or
+    /// `@yearly`.
     public var cron: String
     /// How many of the schedule's newest backups to keep, regardless of age. Defaults to 7.
     public var keep_count: Int?
