@@ -260,6 +260,7 @@ export function subjectLink(subject) {
 export const nodeMarks = (node) =>
   [
     node.is_leader && badge("Raft leader", "info"),
+    node.usage?.loading && badge(`loading ${node.usage.loading.percent}%`, "warn"),
     node.impairment && badge(node.impairment.cause, "warn"),
     node.maintenance_window_id && badge("maintenance", "info"),
     node.is_leaving && badge("leaving", "warn"),

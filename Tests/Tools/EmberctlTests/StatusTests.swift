@@ -93,6 +93,14 @@ struct StatusTests {
         #expect(text(status).contains(note))
     }
 
+    @Test func `a node that loads its keys shows how far it is`() throws {
+        var status = try status(host: "a", zone: "")
+        status.statistics[1].usage?.loading = LoadProgressDocument(
+            loaded_bytes: 42, total_bytes: 100, percent: 42, elapsed_ms: 900, eta_seconds: 2)
+        let rows = text(status).filter { $0.contains("loading 42%") }
+        #expect(rows.map { $0.prefix(8) } == ["22222222"])
+    }
+
     @Test func `a lag shows from one second on`() throws {
         #expect(!text(try status(host: "a", zone: "", lag: 999)).joined().contains("lag"))
         #expect(text(try status(host: "a", zone: "", lag: 2_000)).joined().contains("lag 2s"))

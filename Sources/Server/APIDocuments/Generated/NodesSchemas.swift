@@ -143,6 +143,36 @@ public struct LatencyCauseDocument: Codable, Hashable, Sendable {
     }
 }
 
+/// How far a node has loaded its keys from its disk. It is present only during a load, and not in
+/// `history`. Below feature level 8, only the node that answers reports it.
+public struct LoadProgressDocument: Codable, Hashable, Sendable {
+    /// The bytes of the append-only log that the node has read.
+    public var loaded_bytes: Int
+    /// The bytes that the node has to read. The number grows if a part of the log must be read
+    /// again.
+    public var total_bytes: Int
+    /// The loaded share, rounded down.
+    public var percent: Int
+    /// The time since the load began.
+    public var elapsed_ms: Int
+    /// The time that the rest takes at the average speed so far; null before the first byte.
+    @Nullable public var eta_seconds: Int?
+
+    package init(
+        loaded_bytes: Int,
+        total_bytes: Int,
+        percent: Int,
+        elapsed_ms: Int,
+        eta_seconds: Int? = nil
+    ) {
+        self.loaded_bytes = loaded_bytes
+        self.total_bytes = total_bytes
+        self.percent = percent
+        self.elapsed_ms = elapsed_ms
+        self.eta_seconds = eta_seconds
+    }
+}
+
 /// One line that a node has logged.
 public struct LogLineDocument: Codable, Hashable, Sendable {
     /// The line's sequence number since the node started.
@@ -451,6 +481,9 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
     public var connected_clients: Int
     /// For a primary, the status of its replicas. Empty for a replica.
     public var replicas: [LinkedReplicaDocument]
+    /// How far a node has loaded its keys from its disk. It is present only during a load, and not
+    /// in `history`. Below feature level 8, only the node that answers reports it.
+    public var loading: LoadProgressDocument?
 
     package init(
         key_count: Int,
@@ -460,7 +493,8 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
         errors_total: UInt64? = nil,
         latency_counts: [UInt64]? = nil,
         connected_clients: Int,
-        replicas: [LinkedReplicaDocument]
+        replicas: [LinkedReplicaDocument],
+        loading: LoadProgressDocument? = nil
     ) {
         self.key_count = key_count
         self.memory_bytes = memory_bytes
@@ -470,6 +504,7 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
         self.latency_counts = latency_counts
         self.connected_clients = connected_clients
         self.replicas = replicas
+        self.loading = loading
     }
 }
 

@@ -63,5 +63,11 @@ extension NodeUsageDocument {
             replicas: usage.replicas.map(LinkedReplicaDocument.init))
         errors_total = usage.errorCount
         latency_counts = usage.latencyCounts
+        loading = usage.loading.map {
+            LoadProgressDocument(
+                loaded_bytes: $0.loadedByteCount, total_bytes: $0.totalByteCount,
+                percent: $0.basisPoints / 100, elapsed_ms: $0.elapsedMilliseconds,
+                eta_seconds: $0.remainingSeconds)
+        }
     }
 }

@@ -76,6 +76,9 @@ struct StatusTable {
     /// The most urgent of the things that are true of the node.
     private func state(of node: NodeDocument) -> StyledText {
         guard node.health == "alive" else { return node.styledHealth }
+        if let load = usage[node.id]?.loading {
+            return StyledText("loading \(load.percent)%", .yellow)
+        }
         if let cause = node.impairment?.cause {
             return StyledText(cause.split(separator: "_").joined(separator: " "), .yellow)
         }
