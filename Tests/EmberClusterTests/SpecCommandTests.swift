@@ -90,7 +90,7 @@ import Testing
     @Test func `a plan is applied only for the spec that its operator has seen`() {
         var journal = Journal(members: 1)
         let missing = ClusterError.unsupported(
-            "the cluster has no spec; set one with PUT /v1/cluster/spec")
+            "the cluster has no spec; set one with 'emberctl spec set' (PUT /v1/cluster/spec)")
         journal.expectRefusal(missing, of: plan(0))
         journal.expectChange(.automate(.specify(spec)))
         let seen = journal.index

@@ -112,6 +112,10 @@ import Testing
         expectNone(of: CallRules.closuresInMutexes)
     }
 
+    @Test func `emberctl does not parse the messages of nodes`() {
+        expectNone(of: ProseRules.parsedMessages)
+    }
+
     @Test func `no planned change is thrown away`() {
         expectNone(CallRules.uncommittedChanges(in: repository.files))
     }

@@ -13,6 +13,10 @@ package enum ImportError: Error, Hashable, Sendable {
     /// The source does not speak the protocol of Redis.
     case protocolBroken
     case notReached(ImportAddress, String)
+    /// The server is reachable, but the TLS connection has failed. The reason says what to do.
+    case tlsFailed(ImportAddress, String)
+    /// The source, or this sentinel of it, demands credentials or has rejected them.
+    case unauthenticated(String, sentinel: ImportAddress? = nil)
     /// The data directory has no file of this name.
     case noFile(String)
     /// The source refuses a request, with this error.
@@ -56,7 +60,10 @@ extension ImportError: CustomStringConvertible {
             "the upload contains \(count) keys, but the request declared \(announced)"
         case .protocolBroken:
             "the source does not respond like a Redis server; check its address and port"
-        case .notReached(let address, let reason): "\(address) cannot be reached: \(reason)"
+        case .notReached(let address, let reason), .tlsFailed(let address, let reason):
+            "\(address) cannot be reached: \(reason)"
+        case .unauthenticated(let reply, let sentinel):
+            "cannot import from the source: \(Self.login(reply, at: "source", or: sentinel))"
         case .noFile(let name): "file '\(name)' not found in the node's data directory"
         case .refused(let reason): "cannot import from the source: \(reason)"
         case .interrupted(let reason), .targetUnusable(let reason): reason
@@ -79,7 +86,7 @@ extension ImportError: CustomStringConvertible {
         case .notEmpty(let count):
             """
             the cluster already contains \(count) keys; delete them, or import alongside them with \
-            \"merge\": true
+            \"merge\": true (--merge)
             """
         case .notTaken(let reason): "cannot write the keys to the cluster: \(reason)"
         case .noMemory(let shortage): shortage.description
@@ -102,6 +109,18 @@ extension ImportError: CustomStringConvertible {
         }
     }
 
+    /// The reply to a failed login, and how to provide the credentials.
+    private static func login(_ reply: String, at side: String, or sentinel: ImportAddress?)
+        -> String
+    {
+        let cause = reply.last == "." ? String(reply.dropLast()) : reply
+        let (server, prefix) = sentinel.map { ("sentinel \($0)", "sentinel-") } ?? (side, "")
+        return """
+            \(cause); provide the password and username of the \(server) \
+            (--\(prefix)password-file, --\(prefix)username)
+            """
+    }
+
     private static func refusal(of thing: LeftOut) -> String {
         if let incompleteness = thing.incompleteness {
             return "the file \(incompleteness); set \"partial\": true to import it as it is"
@@ -119,6 +138,8 @@ extension ImportError: CustomStringConvertible {
             .targetUnusable(
                 "the target does not respond like a Redis server; check its address and port")
         case .refused(let reason): .targetUnusable("cannot export: \(reason)")
+        case .unauthenticated(let reply, let sentinel):
+            .targetUnusable("cannot export: \(Self.login(reply, at: "target", or: sentinel))")
         case .busy(let reason): .interrupted("the target is busy: \(reason)")
         case .notTaken(let reason): .interrupted("cannot write the keys to the target: \(reason)")
         case .malformedValue: .targetUnusable("the target cannot decode a value of this cluster")
@@ -146,6 +167,8 @@ extension ImportError {
         let short = isOfLogin ? answer : redactingKeys(inError: String(text.prefix(Self.textLimit)))
         if text.hasPrefix("ERR max number of clients") {
             self = .busy("it has reached its client limit")
+        } else if word == "NOAUTH" || word == "WRONGPASS" {
+            self = .unauthenticated(short)
         } else {
             self = Self.passingErrors.contains(word) ? .busy(short) : .refused(short)
         }
@@ -174,7 +197,7 @@ extension ImportError {
     /// Whether the same request may succeed a little later.
     package var mayPass: Bool {
         switch self {
-        case .notReached, .busy, .emptied: true
+        case .notReached, .tlsFailed, .busy, .emptied: true
         default: false
         }
     }
@@ -189,11 +212,12 @@ extension ImportError {
         switch self {
         case .notTaken where isOfUpload: .unsupported("\(self)")
         case .notEmpty(let count) where isOfUpload: .clientKeys(count: UInt64(count))
-        case .notReached(let address, let reason): .unreachable(address: "\(address): \(reason)")
+        case .notReached(let address, let reason), .tlsFailed(let address, let reason):
+            .unreachable(address: "\(address): \(reason)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
         case .rdb, .malformedValue, .protocolBroken, .refused, .wrongKeyCount, .leavesOut,
             .lacksDatabase, .noMemory, .notEmpty, .noFile, .cannotHold, .keysLost, .targetNotEmpty,
-            .targetPaused, .targetUnusable:
+            .targetPaused, .targetUnusable, .unauthenticated:
             .unsupported("\(self)")
         }
     }

@@ -29,7 +29,7 @@ extension ClusterError {
         .unsupported(
             """
             this request requires feature level \(level); upgrade all nodes, then raise the level \
-            with PUT /v1/cluster/feature_level
+            with 'emberctl upgrade finalize' (PUT /v1/cluster/feature_level)
             """)
     }
 }

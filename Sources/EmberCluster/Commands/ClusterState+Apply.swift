@@ -193,8 +193,11 @@ extension ClusterState {
             // has its own.
             let advice =
                 hasDatabases
-                ? "; add a replica first, then drain the node with POST /v1/drains"
-                : "; move them first, with POST /v1/drains"
+                ? """
+                ; add a replica first, then drain the node with 'emberctl node drain' (POST \
+                /v1/drains)
+                """
+                : "; move them first, with 'emberctl node drain' (POST /v1/drains)"
             blockers.append(
                 Blocker(
                     code: .servesSlots, subject: "node:\(node.id)",

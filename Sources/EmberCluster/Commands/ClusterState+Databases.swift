@@ -56,7 +56,12 @@ extension ClusterState {
         guard changed.keyspace == settings.keyspace else {
             return hasHadSlots
                 ? .fixedKeyspace(settings.keyspace)
-                : .unsupported("the keyspace can only be chosen with POST /v1/cluster/bootstrap")
+                : .unsupported(
+                    """
+                    the keyspace can only be chosen with 'emberctl cluster create' (POST \
+                    /v1/cluster/bootstrap)
+                    """
+                )
         }
         guard hasHadSlots, changed.databaseCount != settings.databaseCount else { return nil }
         guard hasDatabases else {

@@ -107,7 +107,7 @@ extension ClusterState {
         let advice =
             slots.slots(of: id).isEmpty
             ? "remove \(left) first, or move \(count == 1 ? "it" : "them") to another shard"
-            : "make a replica the primary first, with POST /v1/failovers"
+            : "make a replica the primary first, with 'emberctl failover' (POST /v1/failovers)"
                 + clusterAdvice(", or CLUSTER FAILOVER on the replica")
         return Blocker(
             code: .hasReplicas, subject: "shard:\(id)",

@@ -269,7 +269,11 @@ extension Job {
             return "an import of files ends by itself, and has no cutover"
         }
         if exportRequest != nil, options.areWritersStopped {
-            return "writers_stopped applies only to imports; an export closes the slots itself"
+            return
+                """
+                writers_stopped (--writers-stopped) applies only to imports; an export closes \
+                the slots itself
+                """
         }
         switch copyPhase {
         case .following:
@@ -278,7 +282,7 @@ extension Job {
             }
             return """
                 the import cannot pause this source; stop all clients that write to it, and then \
-                cut over with writers_stopped
+                cut over with writers_stopped (--writers-stopped)
                 """
         case .cuttingOver, .finishing:
             return options == record.cutover

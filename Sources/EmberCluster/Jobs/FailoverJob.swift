@@ -35,7 +35,11 @@ extension FailoverRequest: JobRequest {
         guard !shard.replicas.isEmpty else {
             return .invalidArgument(
                 pointer: "",
-                message: "the shard has no replica; add one with PUT /v1/nodes/{id}/replication"
+                message:
+                    """
+                    the shard has no replica; add one with 'emberctl node replicate' (PUT \
+                    /v1/nodes/{id}/replication)
+                    """
                     + state.clusterAdvice(" or CLUSTER REPLICATE"))
         }
         guard let successor else { return nil }

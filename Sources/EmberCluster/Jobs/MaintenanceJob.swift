@@ -114,7 +114,8 @@ extension MaintenanceRequest: JobRequest {
         }
         guard state.nodes.contains(where: scope.contains) else {
             return .invalidArgument(
-                pointer: scope.pointer, message: "no node has this label; see GET /v1/nodes")
+                pointer: scope.pointer,
+                message: "no node has this label; see 'emberctl node list' (GET /v1/nodes)")
         }
         // Refuse a repeat if the scope has gained a node since the grant. Otherwise the client
         // would take the old grant as permission to stop the new node too.

@@ -101,7 +101,8 @@ extension PlanRequest: JobRequest {
 
     package func refusal(in state: ClusterState) -> ClusterError? {
         guard state.automation.spec != nil else {
-            return .unsupported("the cluster has no spec; set one with PUT /v1/cluster/spec")
+            return .unsupported(
+                "the cluster has no spec; set one with 'emberctl spec set' (PUT /v1/cluster/spec)")
         }
         let actual = state.automation.specRevision
         return actual == specRevision

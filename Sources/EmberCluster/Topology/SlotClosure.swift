@@ -93,7 +93,7 @@ extension ClusterState {
         guard !closes, let closure = closures(of: slots).first else { return nil }
         let message = """
             operation \(closure.id) has left \(name(of: closure.slots)) closed; to restore the \
-            keys before clients return, set close_slots
+            keys before clients return, set close_slots (--close-slots)
             """
         return .slotsClosed(by: closure.id, message)
     }

@@ -20,7 +20,12 @@ extension ClusterService {
         let job = try job(text)
         guard job.copyRequest != nil else {
             guard options == CutoverOptions() else {
-                throw .unsupported("writers_stopped and verify apply only to imports and exports")
+                throw .unsupported(
+                    """
+                    writers_stopped and verify (--writers-stopped, --verify) apply only to \
+                    imports and exports
+                    """
+                )
             }
             return try await controlMigration(job.id, MigrationOptionsChange(cutOver: .automatic))
                 .then { job throws(ClusterError) in try await follow(job, for: timeout) }

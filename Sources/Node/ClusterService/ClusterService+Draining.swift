@@ -82,7 +82,8 @@ extension ClusterView {
                 by: .noCandidate, of: "node:\(id)",
                 message: """
                     cannot drain the primary, because there is no replica to take over its \
-                    databases; add a replica with PUT /v1/nodes/{id}/replication
+                    databases; add a replica with 'emberctl node replicate' (PUT \
+                    /v1/nodes/{id}/replication)
                     """)
         }
         let preview = FailoverPreview(shard, mode: .graceful, in: self)

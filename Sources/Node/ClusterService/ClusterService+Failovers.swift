@@ -97,7 +97,11 @@ extension Shard {
             node.map { "node \($0) is not a replica of the shard" } ?? "the shard has no replica"
         return Blocker(
             code: .noCandidate, subject: "shard:\(id)",
-            message: "\(lack); add a replica with PUT /v1/nodes/{id}/replication"
+            message:
+                """
+                \(lack); add a replica with 'emberctl node replicate' (PUT \
+                /v1/nodes/{id}/replication)
+                """
                 + state.clusterAdvice(" or CLUSTER REPLICATE"))
     }
 }

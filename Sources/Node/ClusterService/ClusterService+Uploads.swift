@@ -144,8 +144,11 @@ extension ChangePlan {
         }
         let advice =
             upload.isOfBackup
-            ? "set merge and upload.keep_existing to choose what happens to keys that already exist"
-            : #"delete them, or import alongside them with "merge": true"#
+            ? """
+            set merge and upload.keep_existing (--on-conflict keep or replace) to choose what \
+            happens to keys that already exist
+            """
+            : #"delete them, or import alongside them with "merge": true (--merge)"#
         blockers.append(state.refusal(ofKeys: count, in: upload.slots, advice: advice, note: note))
     }
 }

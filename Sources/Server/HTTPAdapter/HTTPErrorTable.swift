@@ -119,9 +119,10 @@ extension Problem {
     }
 
     /// How a slot gets an owner.
-    private static let ownerAdvice =
-        "create the cluster with POST /v1/cluster/bootstrap, or assign the slot with "
-        + "PUT /v1/slots/assignments"
+    private static let ownerAdvice = """
+        create the cluster with 'emberctl cluster create' (POST /v1/cluster/bootstrap), or assign \
+        the slot with 'emberctl slots assign' (PUT /v1/slots/assignments)
+        """
 
     /// Code and subject of a join that the rules forbid: nothing changes by repeating it.
     private static func cause(of refusal: JoinRefusal) -> (BlockerCode, subject: String) {

@@ -67,12 +67,11 @@ struct CommandError: Error, CustomStringConvertible {
     }
 
     init(_ problem: ProblemDocument) {
+        // The detail already says what the problem's blockers and field errors say. It names the
+        // fields as the API does, so it is replaced if the user knows one by another name.
         let fieldErrors = problem.errors ?? []
-        let detail = fieldErrors.reduce(problem.detail) {
-            $0.replacing($1.line, with: $1.lineInOurTerms)
-        }
-        let causes = fieldErrors.map(\.lineInOurTerms) + (problem.blockers ?? []).map(\.message)
-        self.init(detail, details: causes.filter { !detail.contains($0) })
+        let lines = fieldErrors.contains(where: \.isRenamed) ? fieldErrors.map(\.line) : []
+        self.init(lines.first ?? problem.detail, details: Array(lines.dropFirst()))
         self.problem = problem
         hint = problem.blockers?.lazy.compactMap(\.hint).first ?? code?.hint
         if problem.status == 401 || problem.status == 403 {
@@ -88,8 +87,8 @@ struct CommandError: Error, CustomStringConvertible {
     var description: String { ([message] + details).joined(separator: "; ") }
 
     var lines: [StyledText] {
-        var lines: [StyledText] = message.isEmpty ? [] : ["\("error:", .red) \(message.inOurTerms)"]
-        for detail in details { lines.append("  \(detail.inOurTerms)") }
+        var lines: [StyledText] = message.isEmpty ? [] : ["\("error:", .red) \(message)"]
+        for detail in details { lines.append("  \(detail)") }
         if let hint { lines.append("\("hint:", .bold) \(hint)") }
         return lines
     }

@@ -1,4 +1,5 @@
-// What to do about a refusal, as a command of emberctl. The nodes' own texts name REST requests.
+// What to do about a refusal, as a command of emberctl. The hints depend on codes and typed fields,
+// never on the wording of a node's message.
 
 import APIDocuments
 import TransportSecurity
@@ -65,21 +66,10 @@ extension BlockerDocument {
             to promote a replica without contacting the primary, run 'emberctl failover --mode \
             forced'
             """
-        // The message about a foreign server has its own advice.
-        case .nodeUnreachable? where message.contains("the TLS connection failed"): nil
-        case .nodeUnreachable? where message.contains("the certificate"):
-            "the nodes verify each other's certificates for this operation; replace them first"
+        // The message says which certificate or option to change.
+        case .nodeUnreachable? where cause == Cause.tls.rawValue: nil
         case .nodeUnreachable?:
             "check that the node is running, and that the other nodes can reach its port"
-        case .sourceUnreadable? where message.contains("AUTH") || message.contains("WRONGPASS"):
-            message.contains("(the sentinel ")
-                ? """
-                provide the sentinel's credentials with --sentinel-password-file and \
-                --sentinel-username
-                """
-                : "provide the source's credentials with --password-file and --username"
-        case .targetUnusable? where message.contains("AUTH") || message.contains("WRONGPASS"):
-            "provide the target's credentials with --password-file and --username"
         case .contradictsSpec?:
             "to allow changes that conflict with the spec, run 'emberctl spec set --shape advise'"
         case .archiveUnavailable?: "'emberctl archive status' shows the state of the archive"
@@ -110,53 +100,16 @@ extension FieldErrorDocument {
         "/keep_count": "--keep", "/keep_ms": "--keep-for", "/name": "name",
     ]
 
-    /// The fault as the node words it.
-    var line: String { line(at: parameter ?? pointer ?? "") }
+    private var field: String { parameter ?? pointer ?? "" }
+    private var location: String {
+        Self.options[field] ?? String(field.trimmingPrefix("/parameters/"))
+    }
+
+    /// Whether the command line has another name for the field than the API.
+    var isRenamed: Bool { location != field }
 
     /// The fault with the name that its location has on the command line.
-    var lineInOurTerms: String {
-        let location = parameter ?? pointer ?? ""
-        return line(at: Self.options[location] ?? String(location.trimmingPrefix("/parameters/")))
-    }
-
-    private func line(at location: String) -> String {
+    var line: String {
         location.isEmpty ? message : "\(location): \(message)"
     }
-}
-
-extension String {
-    /// Parts of the API that the texts of nodes name, and their names in `emberctl`.
-    private static let terms: KeyValuePairs<String, String> = [
-        "POST /v1/cluster/bootstrap": "'emberctl cluster create'",
-        "POST /v1/drains": "'emberctl node drain'",
-        "first, with POST /v1/failovers": "first, with 'emberctl failover'",
-        "PUT /v1/nodes/{id}/replication": "'emberctl node replicate'",
-        "PUT /v1/cluster/feature_level": "'emberctl upgrade finalize'",
-        "PUT /v1/cluster/spec": "'emberctl spec set'",
-        "PATCH /v1/cluster/spec": "'emberctl spec set'",
-        "GET /v1/cluster/plan": "'emberctl spec plan'",
-        "POST /v1/cluster/plan": "'emberctl spec apply'",
-        "GET /v1/set_aside": "'emberctl set-aside list'",
-        "GET /v1/maintenance_windows": "'emberctl maintenance list'",
-        "PUT /v1/nodes/{id}/voting": "'emberctl raft voting'",
-        "GET /v1/archive": "'emberctl archive status'",
-        "POST /v1/archive/reset": "'emberctl archive reset'",
-        "set allow_eviction": "add --allow-eviction",
-        "with writers_stopped": "with --writers-stopped",
-        "writers_stopped and verify": "--writers-stopped and --verify",
-        "writers_stopped applies": "--writers-stopped applies",
-        "set close_slots": "add --close-slots",
-        "set on_conflict to keep": "add --on-conflict keep",
-        "set merge and upload.keep_existing": "add --on-conflict keep or replace",
-        "GET /v1/whoami": "'emberctl whoami'",
-        "GET /v1/operations": "'emberctl operation list'",
-        "GET /v1/nodes": "'emberctl node list'",
-        "GET /v1/tokens": "'emberctl token list'",
-        #""merge": true"#: "--merge",
-        "set is_leaving on": "run 'emberctl node set --leaving' for",
-        "set all_keys to true": "add --all-keys",
-    ]
-
-    /// The text of a node, with commands of `emberctl` in place of requests.
-    var inOurTerms: String { Self.terms.reduce(self) { $0.replacing($1.key, with: $1.value) } }
 }

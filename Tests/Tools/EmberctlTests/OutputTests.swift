@@ -22,6 +22,14 @@ import Testing
                 == "add '--override loses_keys' to accept the risk and proceed")
     }
 
+    @Test func `a hint depends on the cause of a blocker, and not on its message`() {
+        var blocker = BlockerDocument(
+            code: "node_unreachable", subject: "address:a:1", message: "the TLS connection failed")
+        #expect(blocker.hint?.hasPrefix("check that the node is running") == true)
+        blocker.cause = "tls"
+        #expect(blocker.hint == nil)
+    }
+
     @Test func `a value cannot send escapes or forge a line`() {
         let hostile = "a\u{1B}[2J\r\n\u{9B}\u{202E}é"
         let text: StyledText = "zone \(hostile, .red)\n"

@@ -47,7 +47,7 @@ package struct MaintenanceProspect: Hashable, Sendable {
             let message =
                 """
                 only \(left) of \(voters.count) voters would be left; stop fewer nodes, or make \
-                other nodes the voters with PUT /v1/nodes/{id}/voting
+                other nodes the voters with 'emberctl raft voting' (PUT /v1/nodes/{id}/voting)
                 """
             blockers.append(
                 MaintenanceRequest.Tolerance.outage.blocker(of: "cluster:\(state.id)", message))

@@ -255,7 +255,10 @@ extension CopyControl {
 
     /// The operator of a managed service may have no way to make its replicas accept a pause.
     private static let adviceWithoutPause =
-        "if the source cannot be paused, stop its writers and cut over with writers_stopped"
+        """
+        if the source cannot be paused, stop its writers and cut over with writers_stopped \
+        (--writers-stopped)
+        """
 
     private func finishRound(_ session: ImportSession) {
         guard let cutover else { return }
@@ -317,7 +320,8 @@ extension CopyControl {
     func takePause(_ result: Result<[SourceReport], ImportError>) {
         guard let step = cutover?.step, let session else { return }
         switch (step, result) {
-        case (.pausingReplicas, .failure(.notReached(let address, _))):
+        case (.pausingReplicas, .failure(.notReached(let address, _))),
+            (.pausingReplicas, .failure(.tlsFailed(let address, _))):
             retry(Self.silentReplica(address))
         case (.pausingReplicas, .failure(let error)), (.pausingPrimaries, .failure(let error)):
             retry("\(error); \(Self.adviceWithoutPause)")

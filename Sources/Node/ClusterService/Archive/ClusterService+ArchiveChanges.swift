@@ -113,7 +113,8 @@ extension ClusterService {
         if (try? await restorePoints(in: state))?.contains(point) ?? true {
             try await unconditional.commit(.archive(.request(.deletePoint(point.id))))
         }
-        let cause = state.archive.trouble?.message ?? "see GET /v1/archive"
+        let cause =
+            state.archive.trouble?.message ?? "see 'emberctl archive status' (GET /v1/archive)"
         throw .unsupported(
             """
             the restore point was rolled back, because the writes before it were not archived in \
@@ -300,7 +301,8 @@ extension ArchiveState {
     /// stops all manifests.
     var refusalOfWrites: ClusterError? {
         guard let trouble, trouble.kind == .diverged else { return nil }
-        return .archiveUnavailable("\(trouble.message); see POST /v1/archive/reset")
+        return .archiveUnavailable(
+            "\(trouble.message); see 'emberctl archive reset' (POST /v1/archive/reset)")
     }
 
     fileprivate var refusalOfRemovals: ClusterError? {

@@ -30,7 +30,8 @@ extension ClusterService {
     private static let outsideWindow = ClusterError.invalidArgument(
         pointer: "/at",
         message: """
-            the requested time is not in the restorable window; GET /v1/archive shows which times \
+            the requested time is not in the restorable window; 'emberctl archive status' (GET \
+            /v1/archive) shows which times \
             can be restored
             """)
 

@@ -59,7 +59,7 @@ extension ClusterService {
                 """
                 : """
                 is required, because the archive location contains \(others.count) other \
-                clusters; GET /v1/archive lists them
+                clusters; 'emberctl archive status' (GET /v1/archive) lists them
                 """)
     }
 

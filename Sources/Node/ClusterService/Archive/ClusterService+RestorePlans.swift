@@ -289,7 +289,8 @@ extension RestoreRequest {
                 """)
         }
         if evicts {
-            advice.append("to evict the keys that do not fit, set allow_eviction")
+            advice.append(
+                "to evict the keys that do not fit, set allow_eviction (--allow-eviction)")
         } else if allowsEviction {
             advice.append(
                 "allow_eviction applies only to an empty cluster that has an eviction policy")

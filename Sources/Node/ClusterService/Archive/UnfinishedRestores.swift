@@ -141,7 +141,10 @@ extension ChangePlan {
                 """
             }
         var advice =
-            "set on_conflict to keep or replace to choose what happens to keys that already exist"
+            """
+            set on_conflict (--on-conflict) to keep or replace to choose what happens to keys \
+            that already exist
+            """
         if request.reading.cluster != state.id, request.slots == .all, request.parts.isEmpty {
             advice += """
                 ; with that option, the backup's users, functions and settings are restored only \

@@ -221,11 +221,18 @@ extension ClusterState {
         guard archivesStreams else { return nil }
         guard let end = summary.window?.upperBound else {
             return awaitsFirstBackup(at: now)
-                ? nil : "point-in-time recovery is unavailable; see GET /v1/cluster/findings"
+                ? nil
+                : """
+                point-in-time recovery is unavailable; see 'emberctl findings' (GET \
+                /v1/cluster/findings)
+                """
         }
         guard end < now - windowGrace || TimeMark.isSetback(from: end, to: now) else { return nil }
         return
-            "point-in-time recovery does not cover the latest writes; see GET /v1/cluster/findings"
+            """
+            point-in-time recovery does not cover the latest writes; see 'emberctl findings' \
+            (GET /v1/cluster/findings)
+            """
     }
 
     /// Describes a running backup that is over 30 s old and whose last attempt has failed; nil if

@@ -40,10 +40,14 @@ extension Impact {
         else { return [] }
         let advice =
             shards.count < before.shards.count
-            ? ", or set is_leaving on the nodes that you want to remove" : ""
+            ? """
+            , or set is_leaving ('emberctl node set --leaving') on the nodes that you want to \
+            remove
+            """
+            : ""
         let message = """
             the number of shards with slots would be \(shards.count), but the spec requires \
-            \(wanted); change the spec with PATCH /v1/cluster/spec\(advice)
+            \(wanted); change the spec with 'emberctl spec set' (PATCH /v1/cluster/spec)\(advice)
             """
         return [Blocker(code: .contradictsSpec, subject: "cluster:\(state.id)", message: message)]
     }
@@ -79,7 +83,13 @@ extension ClusterState {
         guard abs(new - wanted) > abs(old - wanted) else { return nil }
         let (comparison, advice) =
             new < old
-            ? ("fewer", "set is_leaving on the node, so that the autopilot replaces it first")
+            ? (
+                "fewer",
+                """
+                set is_leaving ('emberctl node set --leaving') on the node, so that the \
+                autopilot replaces it first
+                """
+            )
             : ("more", "leave the node as a spare")
         return Blocker(
             code: .contradictsSpec, subject: "shard:\(shard)",

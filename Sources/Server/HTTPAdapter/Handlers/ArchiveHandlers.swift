@@ -83,7 +83,8 @@ extension ControlHandlers {
         guard cluster ?? own == own else {
             throw missing(
                 """
-                Cluster not found in the archive location; GET /v1/archive lists the archived \
+                Cluster not found in the archive location; 'emberctl archive status' (GET \
+                /v1/archive) lists the archived \
                 clusters.
                 """)
         }
@@ -132,7 +133,12 @@ extension ControlHandlers {
     }
 
     private var missingRestorePoint: Problem {
-        missing("Restore point not found; GET /v1/restore_points lists the restore points.")
+        missing(
+            """
+            Restore point not found; 'emberctl restore-point list' (GET /v1/restore_points) \
+            lists the restore points.
+            """
+        )
     }
 }
 

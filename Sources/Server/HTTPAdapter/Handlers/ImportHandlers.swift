@@ -238,7 +238,7 @@ extension BlockerDocument {
         var override: String?
         let code: BlockerCode
         switch blocker.reason {
-        case .notReached(let address, _):
+        case .notReached(let address, _), .tlsFailed(let address, _):
             code = .nodeUnreachable
             subject = "address:\(address)"
         case .noMemory(let shortage):
@@ -253,7 +253,7 @@ extension BlockerDocument {
             code = .unsupportedData
             override = "partial"
         case .rdb, .protocolBroken, .noFile, .refused, .interrupted, .busy, .emptied, .historyLost,
-            .notTaken, .wrongKeyCount, .malformedValue:
+            .notTaken, .wrongKeyCount, .malformedValue, .unauthenticated:
             code = blocker.isOfExport ? .targetUnusable : .sourceUnreadable
         case .cannotHold: code = .unsupportedData
         case .targetPaused, .targetUnusable: code = .targetUnusable
@@ -264,6 +264,7 @@ extension BlockerDocument {
         }
         self.init(
             code: code.rawValue, subject: subject, message: "\(blocker.reason)", override: override)
+        if case .tlsFailed = blocker.reason { cause = Cause.tls.rawValue }
     }
 }
 

@@ -90,7 +90,7 @@ extension KeyOperationRequestDocument {
             throw Problem(
                 fault: """
                     contains only wildcards, which can match every key; to confirm that you want \
-                    to \(action) all matching keys, set all_keys to true
+                    to \(action) all matching keys, set all_keys to true (--all-keys)
                     """,
                 at: "/pattern")
         }

@@ -32,7 +32,11 @@ extension ControlHandlers {
             if isRemoved { return try changeResult() }
             throw Problem(
                 .notFound,
-                "This node has no set-aside files with this ID; GET /v1/set_aside lists the IDs.")
+                """
+                This node has no set-aside files with this ID; 'emberctl set-aside list' (GET \
+                /v1/set_aside) lists the IDs.
+                """
+            )
         }
     }
 }

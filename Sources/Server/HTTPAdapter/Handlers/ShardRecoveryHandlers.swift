@@ -47,7 +47,7 @@ extension ControlHandlers {
                     throw missing(
                         """
                         There is no shard \(name). A recovery may already have removed it; see \
-                        GET /v1/operations.
+                        'emberctl operation list' (GET /v1/operations).
                         """)
                 }
                 shard = former[0]

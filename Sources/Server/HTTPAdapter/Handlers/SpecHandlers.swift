@@ -52,7 +52,8 @@ extension ControlHandlers {
     }
 
     private var noSpec: Problem {
-        missing("The cluster has no spec; create one with PUT /v1/cluster/spec.")
+        missing(
+            "The cluster has no spec; create one with 'emberctl spec set' (PUT /v1/cluster/spec).")
     }
 
     private func spec(_ reading: Reading) throws(Problem) -> HTTPResponse {

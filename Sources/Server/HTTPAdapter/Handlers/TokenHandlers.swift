@@ -63,7 +63,7 @@ extension ControlHandlers {
     }
 
     private var missingToken: Problem {
-        missing("Token not found; GET /v1/tokens lists the tokens.")
+        missing("Token not found; 'emberctl token list' (GET /v1/tokens) lists the tokens.")
     }
 }
 

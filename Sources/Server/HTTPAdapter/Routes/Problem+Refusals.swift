@@ -75,12 +75,20 @@ extension Problem {
         case .unauthenticated(hasToken: true):
             "The token is unknown, has expired, or has been revoked. Use a valid API token."
         case .forbidden(let role):
-            "This request requires the role \(role); GET /v1/whoami shows your role."
+            """
+            This request requires the role \(role); 'emberctl whoami' (GET /v1/whoami) shows \
+            your role.
+            """
         case .throttled: "Too many invalid tokens were sent from your address. Retry later."
         case .usersUnknown: "This node has not loaded the cluster's users yet. Retry shortly."
         case .revoked(let isRead):
             "Your access expired or was revoked while the request was in progress."
-                + (isRead ? "" : " Any operation it started continues; see GET /v1/operations.")
+                + (isRead
+                    ? ""
+                    : """
+                     Any operation it started continues; see 'emberctl operation list' (GET \
+                    /v1/operations).
+                    """)
         case .certificateRequired:
             "This node requires a client certificate, except for /livez, /readyz and /role/*."
         case .bodyNotAllowed: "This endpoint does not accept a request body."

@@ -40,7 +40,7 @@ struct Conversation: Sendable {
             conversation = Conversation(
                 address: address, channel: channel, tls: tls, timeout: timeout, failure: failure)
         } catch {
-            throw .notReached(address, importReason(of: error, tls))
+            throw ImportError(error, at: address, tls)
         }
         if let credentials {
             do throws(ImportError) {
@@ -95,7 +95,7 @@ struct Conversation: Sendable {
             promise.fail(failure.withLockedValue { $0 } ?? error)
         }
         do { return try await promise.futureResult.get() } catch {
-            throw error as? ImportError ?? .notReached(address, importReason(of: error, tls))
+            throw error as? ImportError ?? ImportError(error, at: address, tls)
         }
     }
 
@@ -153,6 +153,14 @@ struct Conversation: Sendable {
             for (_, answer) in waiting { answer.fail(error) }
             waiting = []
         }
+    }
+}
+
+extension ImportError {
+    /// The connection to a server has failed.
+    fileprivate init(_ error: any Error, at address: ImportAddress, _ tls: OutgoingTLS?) {
+        let reason = importReason(of: error, tls)
+        self = error is TLSError ? .tlsFailed(address, reason) : .notReached(address, reason)
     }
 }
 

@@ -75,8 +75,11 @@ final class ForeignClient: Sendable {
             do throws(ImportError) {
                 return try await self.report(on: sentinels.name, of: address, timeout)
             } catch {
-                guard case .refused(let text) = error else { throw error }
-                throw .refused("\(text) (the sentinel \(address))")
+                switch error {
+                case .refused(let text): throw .refused("\(text) (the sentinel \(address))")
+                case .unauthenticated(let text, _): throw .unauthenticated(text, sentinel: address)
+                default: throw error
+                }
             }
         }
     }

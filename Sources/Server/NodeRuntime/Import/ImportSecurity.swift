@@ -57,9 +57,11 @@ struct OutgoingTLS: Sendable {
     /// Whether the server is the other side of an import or an export.
     var isForeign = false
 
-    /// Why the connection has failed. For a foreign server, also what to do.
+    /// Why the connection has failed, and what to do.
     func reason(for error: TLSError) -> String {
-        guard isForeign else { return "\(error)" }
+        guard isForeign else {
+            return "\(error); the nodes verify each other's certificates, so replace them first"
+        }
         let advice =
             switch error.cause {
             case .unknownCA:

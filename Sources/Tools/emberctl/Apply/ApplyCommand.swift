@@ -135,7 +135,7 @@ struct DiffCommand: ParsableCommand {
         let plan = try FilePlan(for: file, prunes: source.prune, with: options.client())
         try options.output.print(plan.document) {
             let blockers = plan.document.blockers.abridged(\.message).map { text -> StyledText in
-                "\("blocked:", .red) \(text.inOurTerms)"
+                "\("blocked:", .red) \(text)"
             }
             return plan.lines + blockers + (plan.steps.isEmpty ? [FileOptions.noDrift] : [])
         }

@@ -73,7 +73,7 @@ struct FilePlan {
         document.blockers += plan.blockers.filter { !diff.lifts($0) }
         if let lockout = diff.lockout(by: change) { document.blockers.append(lockout) }
         let subject = change.path.joined(separator: ".")
-        document.warnings += plan.warnings.map { "\(subject): \($0.inOurTerms)" }
+        document.warnings += plan.warnings.map { "\(subject): \($0)" }
     }
 
     /// An application that gets the same variable as `apply` logs in with its line end too. So a

@@ -31,7 +31,7 @@ struct ArchiveStatus {
 
     /// - Parameter width: Of the screen, in columns.
     func lines(width: Int) -> [StyledText] {
-        let advice = [archive.message.map { StyledText($0.inOurTerms) }].compactMap(\.self)
+        let advice = [archive.message.map { StyledText($0) }].compactMap(\.self)
             .flatMap { $0.wrapped(width: width) }
         guard archive.state != ArchiveStateName.off.rawValue else {
             return ["The archive is off."] + advice

@@ -74,7 +74,8 @@ struct OperationFollower {
             operation.state == "cancelled"
                 ? "the \(operation.noun) was cancelled"
                 : "the \(operation.noun) has failed: \(detail)",
-            details: operation.blockers.map(\.message).filter { !detail.contains($0) },
+            // The error of a failed operation already says what its blockers say.
+            details: operation.error == nil ? operation.blockers.map(\.message) : [],
             hint: operation.adviceOnClosedSlots.map { "the slots stay closed to writes; \($0)" }
                 ?? operation.adviceOnCancelledRestore
                 ?? operation.blockers.lazy.compactMap(\.hint).first

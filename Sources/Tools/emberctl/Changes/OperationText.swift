@@ -81,8 +81,8 @@ extension OperationDocument {
         } else if let result = result(in: topology) {
             fields.append(("Result", "\(result)"))
         }
-        if let error { fields.append(("Error", StyledText(error.detail.inOurTerms, .red))) }
-        for blocker in blockers { fields.append(("Blocked", "\(blocker.message.inOurTerms)")) }
+        if let error { fields.append(("Error", StyledText(error.detail, .red))) }
+        for blocker in blockers { fields.append(("Blocked", "\(blocker.message)")) }
         fields += text?.fields(of: self, in: topology) ?? []
         let table = text?.table(of: self, in: topology)
         return Table.fields(fields) + (table.map { [""] + $0.lines } ?? [])

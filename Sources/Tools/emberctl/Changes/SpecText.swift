@@ -82,7 +82,7 @@ extension SpecPlanDocument {
                     slotCount: step.slot_count)
                 return (step.is_ready ? "ready" : "later", StyledText("\(text): \(step.reason)"))
             })
-        add("Blockers:", blockers.map { ($0.code, StyledText($0.message.inOurTerms)) })
+        add("Blockers:", blockers.map { ($0.code, StyledText($0.message)) })
         add(
             "Manually placed primaries and slots, which the autopilot will not move for now:",
             operator_holds.map { hold in

@@ -155,7 +155,7 @@ final class DebugBundle: Sendable {
 
     private func note(_ name: String, _ error: any Error) {
         state.withLock {
-            $0.report.missing.append(Report.Gap(name: name, reason: "\(error)".inOurTerms))
+            $0.report.missing.append(Report.Gap(name: name, reason: "\(error)"))
         }
     }
 }

@@ -83,7 +83,7 @@ struct MaintenanceCommand: ParsableCommand {
                 let name = MaintenanceScopeDocument(body).text(in: topology)
                 let verdict = isSafe ? StyledText("safe", .green) : StyledText("not safe", .red)
                 var lines: [StyledText] = ["It is \(verdict) to stop \(name) now."]
-                for blocker in plan.blockers { lines.append("  \(blocker.message.inOurTerms)") }
+                for blocker in plan.blockers { lines.append("  \(blocker.message)") }
                 if !plan.steps.isEmpty {
                     lines.append(
                         "Before granting a maintenance window, the cluster would:")
@@ -303,7 +303,7 @@ extension MaintenanceWindowDocument {
     fileprivate var outcome: [StyledText] {
         let state: StyledText = "Maintenance window \(shortID) is \(styledState)"
         guard isGranted else {
-            return ["\(state). Do not stop its nodes."] + reasons.map { "  \($0.inOurTerms)" }
+            return ["\(state). Do not stop its nodes."] + reasons.map { "  \($0)" }
         }
         return [
             "\(state) until \(expires_at ?? "-").",

@@ -104,7 +104,7 @@ final class RollingRestart {
         if inherited.isEmpty {
             let blockers = try waves.flatMap { try request(for: $0).plan(with: client).blockers }
             for message in blockers.map(\.message).withoutRepeats {
-                lines.append("\("warning:", .yellow) currently blocked: \(message.inOurTerms)")
+                lines.append("\("warning:", .yellow) currently blocked: \(message)")
             }
         }
         guard !command.change.dryRun else {

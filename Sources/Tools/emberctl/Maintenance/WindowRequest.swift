@@ -24,7 +24,7 @@ struct WindowRequest {
         var plan = try plan(with: client)
         if !options.dryRun {
             // Only the request itself shows whether waiting can lift a blocker.
-            plan.warnings += plan.blockers.map { "currently blocked: \($0.message.inOurTerms)" }
+            plan.warnings += plan.blockers.map { "currently blocked: \($0.message)" }
             plan.blockers = []
         }
         let grant: StyledText =
@@ -114,7 +114,7 @@ extension MaintenanceWindowDocument {
         ]
         for case (let name, let time?) in times { fields.append((name, "\(time)")) }
         if !overrides.isEmpty { fields.append(("Accepts", "\(overrides.joined(separator: ", "))")) }
-        return Table.fields(fields + reasons.map { ("Waits", "\($0.inOurTerms)") })
+        return Table.fields(fields + reasons.map { ("Waits", "\($0)") })
     }
 }
 

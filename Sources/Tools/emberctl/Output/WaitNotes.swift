@@ -9,7 +9,7 @@ struct WaitNotes {
     private var shown: Set<String> = []
 
     mutating func show(_ reasons: [String]) {
-        guard let reason = reasons.first?.inOurTerms else { return }
+        guard let reason = reasons.first else { return }
         guard !Terminal.isInteractive(STDERR_FILENO) else {
             let more = reasons.count > 1 ? ", and \(reasons.count - 1) more" : ""
             return Terminal.showTransientLine("\("waiting:", .cyan) \(reason)\(more)")

@@ -189,7 +189,7 @@ extension ClusterStatus {
             return ["Spec: \("converged", .green)\(limit)."]
         }
         let steps = plan.steps.isEmpty ? "" : ", \(Format.count(plan.steps.count, "step")) to go"
-        let reason = plan.reasons.first.map { ": \($0.inOurTerms)" } ?? ""
+        let reason = plan.reasons.first.map { ": \($0)" } ?? ""
         return ["Spec: \("not converged", .yellow)\(steps)\(reason)."]
     }
 

@@ -74,6 +74,11 @@ enum Client {
         }
     }
 
+    /// Blocks the calling thread.
+    static func exchange(_ request: Request, with port: UInt16) throws -> Reply {
+        try exchange(request.text, port)
+    }
+
     private static func exchange(_ text: String, _ port: UInt16) throws -> Reply {
         let socket = try RawSocket(to: port)
         socket.send(text.utf8)
