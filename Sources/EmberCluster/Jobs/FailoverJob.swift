@@ -40,7 +40,7 @@ extension FailoverRequest: JobRequest {
                     the shard has no replica; add one with 'emberctl node replicate' (PUT \
                     /v1/nodes/{id}/replication)
                     """
-                    + state.clusterAdvice(" or CLUSTER REPLICATE"))
+                        + state.clusterAdvice(" or CLUSTER REPLICATE"))
         }
         guard let successor else { return nil }
         if shard.replicas.contains(successor) {

@@ -102,7 +102,7 @@ extension Shard {
                 \(lack); add a replica with 'emberctl node replicate' (PUT \
                 /v1/nodes/{id}/replication)
                 """
-                + state.clusterAdvice(" or CLUSTER REPLICATE"))
+                    + state.clusterAdvice(" or CLUSTER REPLICATE"))
     }
 }
 

@@ -8,7 +8,7 @@ import Testing
 @Suite struct CoverageTests {
     static let withoutCommand: Set<String> = [
         // These are for probes, load balancers, Prometheus and browsers.
-        "getReadiness", "getPrimaryRole", "getReplicaRole", "getLeaderRole",
+        "getPrimaryRole", "getReplicaRole", "getLeaderRole",
         "getScrapeTargets", "getOpenAPI", "getIndex", "getConsoleFile", "getDocs", "getDocsFile",
         // emberctl reads operations of all kinds from `/v1/operations`.
         "listQuorumRecoveries", "getQuorumRecovery", "listShardRecoveries", "getShardRecovery",

@@ -71,7 +71,8 @@ import Testing
                 let forms = RemedyForms(remedy) { _ in recorder.url }
                 guard let wanted = try wanted(by: forms) else { continue }
                 let (requests, output) = try await recorder.run(filled(forms.command))
-                #expect(try requests.map(Sent.init) == [wanted], "\(forms.command): \(output)")
+                let sent = try requests.map { try Sent($0) }
+                #expect(sent == [wanted], "\(forms.command): \(output)")
             }
         }
     }
@@ -122,7 +123,8 @@ import Testing
             #expect(forms.request == nil && forms.emberctl == forms.command)
             let line = forms.command.replacing("ember-node", with: #"printf '%s\n'"#)
                 .replacing("redis-cli -h HOST -p PORT --pipe", with: "tail -n 1")
-            #expect(try await recorder.run(line).output == Remedy.awkward + "\n")
+            let output = try await recorder.run(line).output
+            #expect(output == Remedy.awkward + "\n")
         }
     }
 

@@ -30,9 +30,8 @@ extension ClusterService {
     private static let outsideWindow = ClusterError.invalidArgument(
         pointer: "/at",
         message: """
-            the requested time is not in the restorable window; 'emberctl archive status' (GET \
-            /v1/archive) shows which times \
-            can be restored
+            the requested time is not in the restorable window; 'emberctl archive status' \
+            (GET /v1/archive) shows which times can be restored
             """)
 
     /// Calls `work` with this node's archive, and converts its errors to ``ClusterError``.

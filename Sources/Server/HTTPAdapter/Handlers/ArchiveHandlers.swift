@@ -83,9 +83,8 @@ extension ControlHandlers {
         guard cluster ?? own == own else {
             throw missing(
                 """
-                Cluster not found in the archive location; 'emberctl archive status' (GET \
-                /v1/archive) lists the archived \
-                clusters.
+                Cluster not found in the archive location; 'emberctl archive status' \
+                (GET /v1/archive) lists the archived clusters.
                 """)
         }
         return Catalog(of: own)

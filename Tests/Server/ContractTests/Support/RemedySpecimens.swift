@@ -33,7 +33,7 @@ extension Remedy {
         case .acknowledgeFailover: .cancelOperation(Exchanges.job)
         case .cancelOperation: .bootstrap(addresses: ["db-1.test:6379", "[::1]:6380"])
         case .bootstrap: .assignSlots(Self.slots, to: shards[1])
-        case .assignSlots: Self.slots.slots.map { .moveSlot($0, to: shards[1]) }.first
+        case .assignSlots: .moveSlot(Self.slots.ranges[0].start, to: shards[1])
         case .moveSlot: .rebalanceByMemory
         case .rebalanceByMemory: .applyPlan
         case .applyPlan: .enableFailover
