@@ -67,5 +67,5 @@ extension String {
 }
 
 extension CommandError {
-    fileprivate var isAboutName: Bool { code == .notFound || code == .invalidArgument }
+    var isAboutName: Bool { code == .notFound || code == .invalidArgument }
 }

@@ -51,6 +51,13 @@ extension APIClient {
 
     /// - Parameter name: An id, or a unique beginning or end of one.
     func maintenance(named name: String) throws -> MaintenanceWindowDocument {
+        if name.count == 36 {
+            do {
+                return try get("/v1/maintenance_windows/\(APIRequest.escape(name))")
+            } catch let error as CommandError where error.isAboutName {
+                // The search below words the error.
+            }
+        }
         let found = try maintenances(openOnly: false).filter {
             name.count >= 4 && ($0.id.hasPrefix(name) || $0.id.hasSuffix(name))
         }

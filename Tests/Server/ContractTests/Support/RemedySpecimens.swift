@@ -29,7 +29,7 @@ extension Remedy {
         case .drain: .markLeaving(nodes[3])
         case .markLeaving: .allowPromotion(nodes[3])
         case .allowPromotion: .failOver(shards[0], .unsafe, to: nodes[3])
-        case .failOver: .acknowledgeFailover(Exchanges.failover)
+        case .failOver: .acknowledgeFailover(Exchanges.job)
         case .acknowledgeFailover: .cancelOperation(Exchanges.job)
         case .cancelOperation: .bootstrap(addresses: ["db-1.test:6379", "[::1]:6380"])
         case .bootstrap: .assignSlots(Self.slots, to: shards[1])
