@@ -1,5 +1,5 @@
 // What the parsers of sizes, durations, times and Booleans share. See "Values that people write"
-// in DESIGN.md.
+// in EmberCluster/DESIGN.md.
 
 /// Why a text is not a value, and what to write instead.
 ///

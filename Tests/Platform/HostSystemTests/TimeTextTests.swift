@@ -54,8 +54,8 @@ import Testing
             var text = Array(RFC3339.string(milliseconds: time))
             #expect(try TimeText.milliseconds(String(text)) == time)
             for _ in 0..<2 {
-                let place = Int.random(in: 0..<text.count, using: &random)
-                text[place] = "0199-+:.,/@( TZm=\0é".randomElement(using: &random)!
+                let position = Int.random(in: 0..<text.count, using: &random)
+                text[position] = "0199-+:.,/@( TZm=\0é".randomElement(using: &random)!
             }
             guard let other = try? TimeText.milliseconds(String(text)) else { continue }
             #expect(try TimeText.milliseconds(RFC3339.string(milliseconds: other)) == other)
