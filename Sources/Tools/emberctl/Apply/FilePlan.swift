@@ -70,6 +70,7 @@ struct FilePlan {
         let consequences = plan.steps.filter { $0.goal != nil }
         steps.append(Step(change: change, request: request, consequences: consequences))
         document.steps += plan.steps
+        if let closed = plan.closed_connections { document.add(closed) }
         document.blockers += plan.blockers.filter { !diff.lifts($0) }
         if let lockout = diff.lockout(by: change) { document.blockers.append(lockout) }
         let subject = change.path.joined(separator: ".")
@@ -110,6 +111,15 @@ struct FilePlan {
 }
 
 extension DryRunDocument {
+    /// A connection has one user, so the counts for different users add up.
+    fileprivate mutating func add(_ closed: ClosedConnectionsDocument) {
+        var sum = closed
+        sum.connection_count += closed_connections?.connection_count ?? 0
+        let silent = closed.unreported_node_ids + (closed_connections?.unreported_node_ids ?? [])
+        sum.unreported_node_ids = Set(silent).sorted()
+        closed_connections = sum
+    }
+
     /// The dry run of a spec also has the steps of the autopilot, even if the spec stays.
     fileprivate var changesResource: Bool { !blockers.isEmpty || steps.contains { $0.goal == nil } }
 }

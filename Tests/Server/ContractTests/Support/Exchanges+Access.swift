@@ -92,7 +92,8 @@ extension Exchanges {
         let list = "/v1/users/shop/passwords"
         let unknown = "/v1/users/nobody/passwords"
         let id = oldPassword.passwordID(of: "shop", key: "")
-        let (one, others) = ("\(list)/\(id)", "\(list)?keep=\(id)")
+        let one = "\(list)/\(id)"
+        let others = "\(list)?keep=\(id)"
         let body = #"{"password":"third"}"#
         let stale = ["If-Match": "\"1\""]
         let rows: [(String, Int, Request)] = [
