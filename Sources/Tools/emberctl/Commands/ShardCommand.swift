@@ -83,8 +83,8 @@ struct ShardCommand: ParsableCommand {
                     ])
                 }
                 let successor = preview.target_node_id.map(topology.name(ofNode:))
-                let obstacle = preview.skip_reason.map { " (\(Format.words($0)))" } ?? ""
-                let verdict: StyledText = "Successor: \(successor ?? "none")\(obstacle)"
+                let blocker = preview.skip_reason.map { " (\(Format.words($0)))" } ?? ""
+                let verdict: StyledText = "Successor: \(successor ?? "none")\(blocker)"
                 return (preview.candidates.isEmpty ? [] : table.lines + [""]) + [verdict]
             }
         }

@@ -21,7 +21,8 @@ extension Remedy {
 
     /// The specimens form a chain, so that a new case does not compile until it has a link.
     private var next: Remedy? {
-        let (nodes, shards) = (Self.nodes, Self.shards)
+        let nodes = Self.nodes
+        let shards = Self.shards
         return switch self {
         case .addNode: .removeNode(nodes[3])
         case .removeNode: .replicate(nodes[3], primary: nodes[1])
