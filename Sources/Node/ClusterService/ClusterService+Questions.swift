@@ -142,7 +142,7 @@ extension ClusterService {
             return .failure(.unsupported(message))
         }
         do throws(ClusterError) {
-            let encoded = try await answer(question).readable(at: view.state.featureLevel).wireBytes
+            let encoded = try await answer(question).wireBytes
             // An oversized answer would make the asking node close the stream.
             guard encoded.count <= ServiceReply.answerByteLimit else {
                 return .failure(

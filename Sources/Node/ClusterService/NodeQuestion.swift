@@ -99,8 +99,7 @@ package struct NodeUsage: Equatable, Sendable {
     package var keyCount = 0
     /// The replicas of this node's shard; empty unless this node is the primary.
     package var replicas: [LinkedReplica] = []
-    /// Nil unless the node is loading its keys. Samples lack it, and so do the answers of other
-    /// nodes below feature level 8.
+    /// Nil unless the node is loading its keys. Samples lack it.
     package var loading: LoadProgress?
 
     package init() {}

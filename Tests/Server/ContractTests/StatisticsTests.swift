@@ -1,5 +1,4 @@
 import APIDocuments
-import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
@@ -21,27 +20,19 @@ import Testing
         }
     }
 
-    @Test(arguments: [FeatureLevel.seventh, .eighth])
-    func `a load shows at its node, and from level 8 at the others`(level: FeatureLevel)
-        async throws
-    {
+    @Test func `every node shows how far a member has loaded its keys`() async throws {
         try await RunningAPI.runPair { first, second in
-            if level == .eighth {
-                let body = #"{"level":8,"durability":"async"}"#
-                _ = try await first.send(.put("/v1/cluster/feature_level", body))
-            }
-            try #require(first.service.view.state.featureLevel == level)
             let effects = first.service.published.effects
             effects.beginLoad(at: first.service.now())
             effects.expectLoad(1_000)
             effects.noteLoaded(425)
-            for (api, isShown) in [(first, true), (second, level == .eighth)] {
+            for api in [first, second] {
                 let body = try await api.send(.get("/v1/nodes/stats")).body
                 let nodes = try JSONReader.read(NodeStatisticsListDocument.self, from: body).nodes
                 let loads = nodes.map { node in
                     node.usage?.loading.map { [$0.loaded_bytes, $0.total_bytes, $0.percent] }
                 }
-                #expect(loads == [isShown ? [425, 1_000, 42] : nil, nil, nil, nil])
+                #expect(loads == [[425, 1_000, 42], nil, nil, nil])
             }
         }
     }

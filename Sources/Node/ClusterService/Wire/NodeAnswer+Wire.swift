@@ -83,15 +83,6 @@ extension NodeAnswer: WireCodable {
     }
 }
 
-extension NodeAnswer {
-    /// The answer without the fields that a member at this level may not know.
-    package func readable(at level: FeatureLevel) -> NodeAnswer {
-        guard level < .eighth, case .usage(var usage) = self else { return self }
-        usage.loading = nil
-        return .usage(usage)
-    }
-}
-
 // MARK: Usage
 
 extension LoadProgress: WireCodable {

@@ -144,7 +144,7 @@ public struct LatencyCauseDocument: Codable, Hashable, Sendable {
 }
 
 /// How far a node has loaded its keys from its disk. It is present only during a load, and not in
-/// `history`. Below feature level 8, only the node that answers reports it.
+/// `history`.
 public struct LoadProgressDocument: Codable, Hashable, Sendable {
     /// The bytes of the append-only log that the node has read.
     public var loaded_bytes: Int
@@ -482,7 +482,7 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
     /// For a primary, the status of its replicas. Empty for a replica.
     public var replicas: [LinkedReplicaDocument]
     /// How far a node has loaded its keys from its disk. It is present only during a load, and not
-    /// in `history`. Below feature level 8, only the node that answers reports it.
+    /// in `history`.
     public var loading: LoadProgressDocument?
 
     package init(
