@@ -200,6 +200,7 @@ private final class CopyWorld {
         source.store.now = 0
         restored.store.now = 0
         for key in try source.replies(to: [Request(words: "KEYS", "*")])[0].strings {
+            try limitEntriesRead(of: key)
             let read = try source.replies(to: ["PTTL", "DUMP"].map { Request(words: $0) + [key] })
             let expiry = read[0].text == "-1" ? "0" : read[0].text
             let request = Request(words: "RESTORE") + [key, Array(expiry.utf8)] + read[1].strings
@@ -207,6 +208,17 @@ private final class CopyWorld {
         }
         // A payload has the format of Redis 7.0.
         try expectEqual(restored, source, "DUMP and RESTORE", ignoring: ["active-time"])
+    }
+
+    /// A payload lowers the counter of a group that is ahead of its stream. So does `XGROUP SETID`.
+    private func limitEntriesRead(of key: [UInt8]) throws {
+        let source = primary.server
+        let groups = try source.replies(to: [Request(words: "XINFO", "GROUPS") + [key]])[0]
+        for fields in groups.elements.map(\.elements) where fields[9].marker == ":" {
+            let position = Request(words: fields[7].text, "ENTRIESREAD", fields[9].text)
+            let request = Request(words: "XGROUP", "SETID") + [key] + fields[1].strings + position
+            #expect(try source.replies(to: [request])[0].text == "OK", "seed \(seed)")
+        }
     }
 
     /// Reads at time 0, so that expired keys and fields are compared too, and stay.

@@ -132,11 +132,32 @@ import Testing
             acceptedCount += 1
             for line in [
                 "XADD s * f v", "XREADGROUP GROUP g al STREAMS s s 0 >", "XAUTOCLAIM s g bo 1 -",
-                "XGROUP DELCONSUMER s g al", "XTRIM s MINID 3",
+                "XGROUP DELCONSUMER s g al", "XTRIM s MINID 3", "XGROUP SETID s g 3 ENTRIESREAD 3",
             ] { _ = store.send(line: line) }
             try expectPiecesRebuild(store)
         }
         #expect(acceptedCount > 50)
+    }
+
+    @Test(arguments: [
+        ["XGROUP CREATE s g 1 ENTRIESREAD 3", "XREADGROUP GROUP g c STREAMS s >"],
+        ["XGROUP CREATE s g $ ENTRIESREAD 3", "XTRIM s MAXLEN 1", "XSETID s 3 ENTRIESADDED 1"],
+    ])
+    func `no group of a payload has read more than its stream ever had`(lines: [String]) throws {
+        let store = StoreHarness()
+        for line in ["XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v"] + lines {
+            #expect(store.send(line: line).first != "-")
+        }
+        func number(_ name: Substring) throws -> Int {
+            let value = contents(store).drop { $0 != name }.dropFirst().first
+            return try #require(value.flatMap { Int($0.dropFirst()) })
+        }
+        let added = try number("entries-added")
+        #expect(try number("entries-read") > added)
+        let words =
+            ["RESTORE", "s", "0"].map { Array($0.utf8) } + [dump(store), Array("REPLACE".utf8)]
+        #expect(store.send(bytes: words) == ok)
+        #expect(try number("entries-read") == added)
     }
 
     @Test func `a node with very many entries is split, or refused if its names are long`() {

@@ -101,7 +101,10 @@ struct StreamSnapshot: ValueSnapshot {
         part = .pending(group.pending.startIndex)
         group.name.withUnsafeBytes { RDBString.append($0, to: &record) }
         group.lastDeliveredID.appendNumbers(to: &record)
-        RDBString.appendNumber(UInt64(bitPattern: group.entriesRead), to: &record)
+        // Redis refuses a whole file if a group has read more entries than its stream ever had.
+        let isForRedis = output.form == .rdb && !output.isForNode
+        let read = min(group.entriesRead, isForRedis ? Int64(clamping: stream.entriesAdded) : .max)
+        RDBString.appendNumber(UInt64(bitPattern: read), to: &record)
         RDBString.appendLength(group.pending.count, to: &record)
         endRecord(output)
     }
