@@ -32,11 +32,12 @@ import Testing
         var store: StoreHarness
         private let kind: Kind
 
-        init(_ kind: Kind, seed: UInt64) {
+        init(_ kind: Kind, seed: UInt64, as role: StoreRole = .primary) {
             self.kind = kind
             store = StoreHarness(seed: seed)
             if kind == .database { store.useDatabases() }
             fill()
+            store.keyspace.take(role)
         }
 
         func fill() {
@@ -72,8 +73,17 @@ import Testing
     @Test(arguments: Kind.allCases, [1, 7, 20])
     func `a scan misses nothing when another node takes over`(kind: Kind, calls: Int) throws {
         let old = Node(kind, seed: 1)
-        let new = Node(kind, seed: 2)
-        #expect(Set(try scan { $0 < calls ? old : new }) == Set(Self.names))
+        for role in [StoreRole.primary, .replica] {
+            let new = Node(kind, seed: 2, as: role)
+            #expect(Set(try scan { $0 < calls ? old : new }) == Set(Self.names))
+        }
+    }
+
+    @Test(arguments: Kind.allCases)
+    func `a new primary goes on without an empty page`(kind: Kind) {
+        let cursor = Node(kind, seed: 1).page(at: "0")[0]
+        #expect(Node(kind, seed: 2).page(at: cursor).count > 1)
+        #expect(Node(kind, seed: 2, as: .replica).page(at: cursor).count == 1)
     }
 
     @Test(arguments: [Kind.hash, .set, .sortedSet])
@@ -91,13 +101,15 @@ import Testing
     }
 
     @Test(arguments: Kind.allCases)
-    func `a scan through a load balancer returns each name once`(kind: Kind) throws {
-        let nodes = [1, 2, 3].map { Node(kind, seed: $0) }
+    func `a scan through a load balancer ends and misses nothing`(kind: Kind) throws {
+        let nodes = [1, 2, 3].map { Node(kind, seed: $0, as: $0 == 3 ? .primary : .replica) }
         var generator = SplitMix64(seed: 1)
-        let inTurn = try scan { nodes[$0 % 2] }
+        let ofReplicas = try scan { nodes[$0 % 2] }
+        let inTurn = try scan { nodes[$0 % 3] }
         let atRandom = try scan { _ in nodes[Int(generator.next() % 3)] }
-        #expect(inTurn.sorted() == Self.names.sorted())
-        #expect(atRandom.sorted() == Self.names.sorted())
+        #expect(ofReplicas.sorted() == Self.names.sorted())
+        #expect(Set(inTurn) == Set(Self.names))
+        #expect(Set(atRandom) == Set(Self.names))
     }
 
     @Test(arguments: [Kind.database, .hash, .set, .sortedSet], oldCursors)
@@ -114,8 +126,8 @@ import Testing
     }
 
     @Test func `a page ends only at a position that fits the cursor`() {
-        let table = CursorFormat(tableWith: .max)
-        let slots = CursorFormat(slotsWith: .max)
+        let table = CursorFormat(tableWith: .max, as: .primary)
+        let slots = CursorFormat(slotsWith: .max, as: .primary)
         #expect(table.holds(0x3F_FFFF) && !table.holds(0x40_0000))
         #expect(slots.holds(0xFFFF) && !slots.holds(0x1_0000))
         var reply = ReplyWriter(capacity: 64)

@@ -36,7 +36,6 @@ extension StorePartition {
         // The copy does not show what was written and removed since this store fell behind.
         watches.changeAll { _ in true }
         keeping.forgetGenerations()
-        keeping.loadCount += 1
     }
 
     // MARK: Around a command

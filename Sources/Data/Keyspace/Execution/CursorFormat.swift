@@ -4,7 +4,7 @@
 //                                       `SCAN` over slots    one table
 //      rank of the slot                 bits 0-13            none
 //      position in the table            bits 14-29           bits 0-21
-//      calls that other nodes skipped   bits 30-35           bits 22-27
+//      calls that replicas skipped      bits 30-35           bits 22-27
 //      fingerprint of the order         bits 36-52           bits 28-52
 //
 // Rank and position are where release 0.8.0 reads them. Its own cursors lack the fingerprint, so
@@ -14,12 +14,13 @@ import RESPCodec
 
 /// Reads and writes the cursors of one store.
 ///
-/// A position is valid only in the order that the fingerprint names. Another store answers with an
-/// empty page, because a load balancer may send the next call to the right store. After
-/// ``skipLimit`` such calls in a row, that store is taken to be gone, and the table begins again.
+/// A position is valid only in the order that the fingerprint names. With a cursor of another store,
+/// a primary begins the table again. A replica answers with an empty page, because a load balancer
+/// may send the next call to the right store. After ``skipLimit`` such calls in a row, that store
+/// is taken to be gone, and the replica begins again too.
 struct CursorFormat {
     /// With random balancing over six nodes, one step in 100,000 meets so many others in a row.
-    /// Higher: more empty pages after a failover.
+    /// Higher: more empty pages when a scan moves to a replica.
     static let skipLimit: UInt64 = 63
 
     private static let bitCount: UInt64 = 53
@@ -27,14 +28,20 @@ struct CursorFormat {
     private let skipShift: UInt64
     /// In its place within the cursor. Its lowest bit is set, so it is never 0.
     private let fingerprint: UInt64
+    private let role: StoreRole
 
     /// For a database, or the elements of one value.
-    init(tableWith fingerprint: UInt64) { self.init(fingerprint, positionBits: 0..<22) }
+    init(tableWith fingerprint: UInt64, as role: StoreRole) {
+        self.init(fingerprint, role, positionBits: 0..<22)
+    }
 
     /// For all slots of a store.
-    init(slotsWith fingerprint: UInt64) { self.init(fingerprint, positionBits: 14..<30) }
+    init(slotsWith fingerprint: UInt64, as role: StoreRole) {
+        self.init(fingerprint, role, positionBits: 14..<30)
+    }
 
-    private init(_ fingerprint: UInt64, positionBits: Range<UInt64>) {
+    private init(_ fingerprint: UInt64, _ role: StoreRole, positionBits: Range<UInt64>) {
+        self.role = role
         positionShift = positionBits.lowerBound
         skipShift = positionBits.upperBound
         let shift = skipShift + UInt64(Self.skipLimit.nonzeroBitCount)
@@ -52,7 +59,9 @@ struct CursorFormat {
         if tableCursor == 0 || cursor - location - skips << skipShift == fingerprint {
             return ScanPosition(rank: rank, tableCursor: tableCursor)
         }
-        guard skips < Self.skipLimit else { return ScanPosition(rank: rank, tableCursor: 0) }
+        if role.isOfPrimary || skips == Self.skipLimit {
+            return ScanPosition(rank: rank, tableCursor: 0)
+        }
         reply.array(2)
         reply.bulk(decimal: cursor + 1 << skipShift)
         reply.array(0)

@@ -141,14 +141,16 @@ extension StorePartition {
     /// The format of `SCAN`. The order of keys depends only on the seed of the process.
     func cursorFormat(in database: Database?) -> CursorFormat {
         let own = fingerprint(opening: 0)
-        return database == nil ? CursorFormat(slotsWith: own) : CursorFormat(tableWith: own)
+        guard database != nil else { return CursorFormat(slotsWith: own, as: role) }
+        return CursorFormat(tableWith: own, as: role)
     }
 
     /// The format of the scans of elements. Each value has a seed of its own, so the order changes
     /// when the slot's keys arrive again, by a migration or a full sync.
     func elementCursorFormat(in slot: HashSlot) -> CursorFormat {
         let generation = keeping.records[layout.tableIndex(of: slot)].generation ?? 0
-        return CursorFormat(tableWith: fingerprint(opening: generation ^ keeping.loadCount << 48))
+        let own = fingerprint(opening: generation ^ UInt64(authority.loadCount) << 48)
+        return CursorFormat(tableWith: own, as: role)
     }
 
     /// Goes on from a position in this partition until the budget is spent or the partition ends;

@@ -45,8 +45,6 @@ struct SlotKeeping {
     /// Whether keys without a generation must be set aside. Nil if that is unknown, as after a
     /// restart or a full sync; they are then set aside.
     var hasFormerOrphans: Bool?
-    /// How often the partition has begun to load all its keys, as for a full sync.
-    var loadCount: UInt64 = 0
 
     /// Without a topology, a store serves every slot.
     init(slotCount: Int) {
