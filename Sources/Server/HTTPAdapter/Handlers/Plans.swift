@@ -15,7 +15,7 @@ extension DryRunDocument {
         self.init(
             steps: change.steps.flatMap { DryRunStepDocument.items(of: $0, zones: change.zones) },
             blockers: listed,
-            warnings: change.warnings.abridged(\.message)
+            warnings: change.warnings.map(\.message)
                 + (omitted > 0 ? ["further blockers, not listed: \(omitted)"] : []),
             based_on_revision: change.revision)
         matches = change.matches.map {

@@ -1,5 +1,4 @@
 import APIDocuments
-import EmberCluster
 
 /// The changes that a file needs, as the dry runs of the nodes have confirmed them.
 struct FilePlan {
@@ -38,7 +37,6 @@ struct FilePlan {
             }
             if cluster.tags[change.path] != nil { try keepStoredPasswords(of: change, in: file) }
         }
-        document.warnings = document.warnings.abridged(\.self)
     }
 
     /// The plan for people, with its warnings.
