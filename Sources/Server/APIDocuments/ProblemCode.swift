@@ -79,8 +79,7 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case deadlineExceeded = "deadline_exceeded"
     /// Check that the node is running, and that both nodes can reach each other's cluster bus port.
     case nodeUnreachable = "node_unreachable"
-    /// The change may still take effect. Retry it, with the same `Idempotency-Key` if it starts an
-    /// operation.
+    /// The change may still take effect. Retry it with the same `Idempotency-Key`.
     case outcomeUnknown = "outcome_unknown"
 
     /// The `type` of a problem with this code.

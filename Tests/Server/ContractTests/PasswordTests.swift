@@ -123,7 +123,10 @@ import Testing
                 let body = #"{"passwords":["\#(password)"]}"#
                 let reply = try await api.send(.patch(user, body, ["Idempotency-Key": "b"]))
                 #expect(reply.status == status, "\(reply.text)")
+                // The answer does not depend on what has happened to the user since.
+                #expect(try await api.send(.patch(user, #"{"role":"viewer"}"#)).status == 200)
             }
+            #expect(hashes(at: api) == [SecretHash(hashing: "fifth".utf8)])
         }
     }
 }

@@ -60,26 +60,8 @@ extension ClusterService {
         named name: String, _ change: @escaping (inout User) throws(ClusterError) -> Void
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try authorize(.admin)
-        if let receipt {
-            try checkRetry(of: receipt, on: name, change)
-            return await unchangedAccess()
-        }
+        if receipt != nil { return await unchangedAccess() }
         return try await changeUser(named: name, attemptsLeft: Self.attemptLimit, change)
-    }
-
-    /// The digest of an idempotency key leaves out passwords, so a request with another password
-    /// looks like a retry. It must not report success. While the user is as the first request has
-    /// left it, a true retry would change none of its passwords.
-    private func checkRetry(
-        of receipt: Receipt, on name: String, _ change: (inout User) throws(ClusterError) -> Void
-    ) throws(ClusterError) {
-        guard let known = view.state.access.users[name], known.revision <= receipt.id else {
-            return
-        }
-        var user = known
-        guard (try? change(&user)) == nil || user.passwordHashes == known.passwordHashes else {
-            throw .idempotencyKeyReused(receipt.key.text)
-        }
     }
 
     private func changeUser(

@@ -80,7 +80,8 @@ extension ControlHandlers {
         terms.isDryRun = try QueryParameters(request.queryItems).flag("dry_run")
         terms.overrides = try overrides(of: request)
         terms.revisions = try IfMatch(request)?.revisions(in: service.view.state.id)
-        terms.key = request.idempotencyKey(of: caller.principal.name)
+        let isOfUser = if case .user = subject { true } else { false }
+        terms.key = request.idempotencyKey(of: caller.principal.name, coversPasswords: isOfUser)
         return terms
     }
 

@@ -4,6 +4,7 @@
 import EmberCluster
 import HTTPServer
 import JSONCoding
+import SecretHashing
 
 extension HTTPRequest {
     /// - Throws: A problem that names the first header field that this method does not honour, or
@@ -54,7 +55,11 @@ extension HTTPRequest {
 
     /// `Idempotency-Key`, with a digest of what this user asks for. A repeat may wait for another
     /// time, and may write the same JSON in another way.
-    func idempotencyKey(of user: String) -> IdempotencyKey? {
+    ///
+    /// - Parameter coversPasswords: Whether another password makes another request. The log keeps
+    ///   the digest, and anybody who reads it could try guesses against that. So this is only for
+    ///   the passwords of users, whose hashes are in the log anyway.
+    func idempotencyKey(of user: String, coversPasswords: Bool) -> IdempotencyKey? {
         guard let text = headers["Idempotency-Key"] else { return nil }
         let query = queryItems.filter { $0.name != "wait" && $0.name != "dry_run" }
             .map { "\($0.name)=\($0.value ?? [])" }.sorted()
@@ -62,7 +67,8 @@ extension HTTPRequest {
             CanonicalJSON.self, from: body, sizeLimit: body.count, unknownFields: .ignored)
         // The log has digests of `POST` requests from 0.8.0, which do not include the method.
         let target = method == .post ? path : "\(method.rawValue) \(path)"
-        let parts = [user, target, json?.text ?? "\(body.count)"] + query
+        var parts = [user, target, json?.text ?? "\(body.count)"] + query
+        if coversPasswords, let json { parts.append(SecretHash(hashing: json.passwords.utf8).hex) }
         // FNV-1a. A collision harms only the client that has chosen both requests.
         let fingerprint = parts.joined(separator: "\0").utf8.reduce(0xCBF2_9CE4_8422_2325 as UInt64)
         { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
@@ -70,15 +76,18 @@ extension HTTPRequest {
     }
 }
 
-/// Any JSON value as text, with its fields in order. Passwords are left out, because the log keeps
-/// a digest of the text, and anybody who reads it could try guesses against that.
+/// Any JSON value as text, with its fields in order.
 private struct CanonicalJSON: Decodable {
+    /// The value without the fields that hold passwords, at any depth.
     let text: String
+    /// The fields of this object that ``text`` leaves out.
+    private(set) var passwords = ""
 
     init(from decoder: any Decoder) throws {
         if let object = try? [String: CanonicalJSON](from: decoder) {
-            let fields = object.filter { !$0.key.hasPrefix("password") }
-            text = "{" + fields.map { "\($0.key):\($0.value.text)," }.sorted().joined() + "}"
+            let fields = object.map { "\($0.key):\($0.value.text)," }.sorted()
+            text = "{" + fields.filter { !$0.hasPrefix("password") }.joined() + "}"
+            passwords = fields.filter { $0.hasPrefix("password") }.joined()
         } else if let array = try? [CanonicalJSON](from: decoder) {
             text = "[" + array.map { $0.text + "," }.joined() + "]"
         } else {
