@@ -24,7 +24,7 @@ struct ClusterFile {
 
     /// - Parameter path: Other files are found from its directory.
     init(
-        _ text: String, at path: String, variables: (String) -> String? = Environment.variable
+        _ text: String, at path: String, variables: (String) -> String? = Environment.exactVariable
     ) throws {
         self.path = path
         var reader = SchemaReader()

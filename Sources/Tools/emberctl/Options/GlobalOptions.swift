@@ -98,8 +98,13 @@ enum Environment {
     /// Nil if it is not set, or empty. A line end after the value is dropped, because an
     /// environment file that was saved on Windows leaves a CR there.
     static func variable(_ name: String) -> String? {
-        guard var value = getenv(name).map({ String(cString: $0) }) else { return nil }
+        guard var value = exactVariable(name) else { return nil }
         if value.last?.isNewline == true { value.removeLast() }
         return value.isEmpty ? nil : value
+    }
+
+    /// The value with its line end. Nil if it is not set, or empty.
+    static func exactVariable(_ name: String) -> String? {
+        getenv(name).flatMap { $0.pointee == 0 ? nil : String(cString: $0) }
     }
 }
