@@ -5,7 +5,7 @@ package import Glibc
 
 /// A small file that only its owner may read.
 package enum SecretFile {
-    private static let byteLimit = 64 << 10
+    package static let defaultByteLimit = 64 << 10
 
     /// Only the owner has access, or the owner is root and one group may read. PostgreSQL has the
     /// same rule. Kubernetes mounts secrets in the second way.
@@ -17,9 +17,9 @@ package enum SecretFile {
     ///
     /// - Parameter mustBePrivate: False for a file whose mode another program decides.
     package static func contents(
-        of file: String, mustBePrivate: Bool = true
+        of file: String, mustBePrivate: Bool = true, byteLimit: Int = defaultByteLimit
     ) throws(SecretError) -> String {
-        try text(of: bytes(of: file, mustBePrivate: mustBePrivate), in: file)
+        try text(of: bytes(of: file, mustBePrivate: mustBePrivate, byteLimit: byteLimit), in: file)
     }
 
     /// Returns the secrets of a private file. There may be none.
@@ -32,7 +32,7 @@ package enum SecretFile {
         }
     }
 
-    /// Decodes what ``bytes(of:mustBePrivate:)`` has returned.
+    /// Decodes what ``bytes(of:mustBePrivate:byteLimit:)`` has returned.
     package static func text(of bytes: [UInt8], in file: String) throws(SecretError) -> String {
         do { return try TextFile.decode(bytes, name: file) } catch {
             throw SecretError(error.description)
@@ -41,7 +41,7 @@ package enum SecretFile {
 
     /// Checks the type and the mode of the file, and reads it.
     package static func bytes(
-        of file: String, mustBePrivate: Bool = true
+        of file: String, mustBePrivate: Bool = true, byteLimit: Int = defaultByteLimit
     ) throws(SecretError) -> [UInt8] {
         let descriptor = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {

@@ -25,6 +25,18 @@ import Testing
         }
     }
 
+    /// Tools for single sign-on write a profile for each role in each account.
+    @Test func `a file may have thousands of profiles`() throws {
+        let folder = try TemporaryDirectory()
+        let profiles = (1...3_000).map { "[profile p\($0)]\nregion = r\($0)\noutput = json\n" }
+        try folder.write(Array(profiles.joined().utf8), to: "config")
+        let environment = AWSEnvironment([
+            "AWS_CONFIG_FILE": folder("config"), "AWS_SHARED_CREDENTIALS_FILE": "/dev/null",
+            "AWS_PROFILE": "p3000",
+        ])
+        #expect(try environment.profile()["region"] == "r3000")
+    }
+
     @Test func `a named file that is out of reach is no empty file`() throws {
         let folder = try TemporaryDirectory()
         try folder.write([], to: "file")

@@ -54,8 +54,12 @@ struct AWSEnvironment: Sendable {
     }
 
     /// The text of a file of credentials. Its mode is decided by the platform that writes it.
-    private static func read(_ file: String) throws(ArchiveError) -> String {
-        do { return try SecretFile.contents(of: file, mustBePrivate: false) } catch {
+    private static func read(
+        _ file: String, byteLimit: Int = SecretFile.defaultByteLimit
+    ) throws(ArchiveError) -> String {
+        do {
+            return try SecretFile.contents(of: file, mustBePrivate: false, byteLimit: byteLimit)
+        } catch {
             throw .unavailable("cannot read credentials: \(error)")
         }
     }
@@ -67,7 +71,7 @@ struct AWSEnvironment: Sendable {
         // The home of a service may be out of reach. That is an error only for a named file.
         let isNamed = self[variable] != nil
         if path != "/dev/null", access(path, F_OK) == 0 || (errno != ENOENT && isNamed) {
-            return try AWSFile(Self.read(path), at: path)
+            return try AWSFile(Self.read(path, byteLimit: TextFile.defaultByteLimit), at: path)
         }
         // The AWS CLI would expand such a path, and might find a file.
         guard self[variable] == nil || !(path.hasPrefix("~") || path.contains("$")) else {
