@@ -156,6 +156,13 @@ import Testing
         #expect(try messages(file: text) == [expected])
     }
 
+    @Test func `a file as the first argument gets the option that names it`() {
+        #expect(
+            messages(["redis.conf", "--data-dir", "d"]) == [
+                "'redis.conf' is not an option; name a configuration file with --config"
+            ])
+    }
+
     @Test func `a file of Sentinel is recognized`() throws {
         let printed = try messages(file: "port 26379\nSENTINEL monitor mymaster 10.0.0.1 6379 2\n")
         try #require(printed.count == 1)

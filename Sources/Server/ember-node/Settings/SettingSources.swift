@@ -78,7 +78,11 @@ struct SettingSources {
         _ argument: String, _ rest: inout ArraySlice<String>
     ) -> (name: String, text: String)? {
         guard argument.hasPrefix("--") else {
-            problems.append("'\(argument)' is not an option; options start with --")
+            // Redis takes its configuration file as the first argument.
+            let hint =
+                argument.hasSuffix(".conf")
+                ? "name a configuration file with --config" : "options start with --"
+            problems.append("'\(argument)' is not an option; \(hint)")
             return nil
         }
         let parts = argument.dropFirst(2).split(
