@@ -1,5 +1,3 @@
-import Glibc
-
 /// The memory that this process could still take, as the kernel estimates it.
 package enum FreeMemory {
     /// The machine's available bytes, or fewer if a control group of the process has a limit. Files
@@ -45,11 +43,6 @@ package enum FreeMemory {
     }
 
     private static func lines(of path: String) -> [Substring] {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return [] }
-        defer { close(descriptor) }
-        var bytes = [UInt8](repeating: 0, count: 16 << 10)
-        let count = bytes.withUnsafeMutableBytes { read(descriptor, $0.baseAddress, $0.count) }
-        return String(decoding: bytes.prefix(max(0, count)), as: UTF8.self).split(separator: "\n")
+        (try? TextFile.read(path)).map(TextFile.lines) ?? []
     }
 }

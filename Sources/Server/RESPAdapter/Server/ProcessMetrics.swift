@@ -27,15 +27,9 @@ enum ProcessMetrics {
 
     /// Resident memory in bytes; 0 when `/proc` cannot be read.
     static var residentBytes: Int {
-        let descriptor = open("/proc/self/statm", O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return 0 }
-        defer { close(descriptor) }
-        let text = [UInt8](unsafeUninitializedCapacity: 128) { buffer, count in
-            count = max(0, read(descriptor, buffer.baseAddress, buffer.count))
-        }
-        let fields = text.split(separator: UInt8(ascii: " "))
+        let fields = (try? TextFile.read("/proc/self/statm"))?.split(separator: " ") ?? []
         guard fields.count > 1 else { return 0 }
-        return KernelSize.byteCount(pages: Int(String(decoding: fields[1], as: UTF8.self)) ?? 0)
+        return KernelSize.byteCount(pages: Int(fields[1]) ?? 0)
     }
 
     /// Whose processor time is meant, with the numbers of `getrusage`.

@@ -54,7 +54,8 @@ private struct ProcessStatus {
     let startSeconds: Double?
 
     static var current: ProcessStatus? {
-        guard let text = read("/proc/self/stat"), let end = text.lastIndex(of: ")") else {
+        guard let text = try? TextFile.read("/proc/self/stat"), let end = text.lastIndex(of: ")")
+        else {
             return nil
         }
         // Behind the name, which may hold anything, field 3 comes first.
@@ -69,20 +70,7 @@ private struct ProcessStatus {
     }
 
     /// When the kernel started, in seconds since 1970.
-    private static let bootSeconds: Double? = read("/proc/stat")?.split(separator: "\n")
-        .first { $0.hasPrefix("btime ") }
+    private static let bootSeconds: Double? = (try? TextFile.read("/proc/stat"))
+        .map(TextFile.lines)?.first { $0.hasPrefix("btime ") }
         .flatMap { Double($0.dropFirst("btime ".count)) }
-
-    /// Files of `/proc` have no size: they are read to their end.
-    private static func read(_ path: String) -> String? {
-        guard let file = fopen(path, "re") else { return nil }
-        defer { fclose(file) }
-        var bytes: [UInt8] = []
-        var block = [UInt8](repeating: 0, count: 4_096)
-        while true {
-            let count = fread(&block, 1, block.count, file)
-            if count == 0 { return String(decoding: bytes, as: UTF8.self) }
-            bytes += block[..<count]
-        }
-    }
 }
