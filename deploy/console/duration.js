@@ -18,7 +18,7 @@ const UNITS = [
   [/^(ns|nsec|nanoseconds?)$/i, 1n],
 ];
 const PART = /(\d*\.\d+|\d+)(?:e\+?(\d{1,2}))?\s*([a-zµμ]+)(?:,(?!$))?\s*/giy;
-const CLOCK = /(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?)$/;
+const CLOCK = /(?<![\d.])(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?)$/;
 const ISO = /^P(?:0+Y)?(?:0+M)?((?:[\d.]+[WD])*)(?:T((?:[\d.]+[HMS])+))?$/i;
 const ADVICE =
   "Write a number with one of the units ms, s, m, h, d or w, or several, largest first. " +
