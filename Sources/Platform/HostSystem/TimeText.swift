@@ -74,10 +74,10 @@ package struct TimeText {
 
     private mutating func readField() throws(ValueError) {
         if scanner.hasDigit(after: "+-") { return try readOffset() }
-        // JavaScript adds the name of the zone in parentheses.
-        if fields[.offset] != nil, scanner.take(oneOf: "(") {
-            _ = scanner.take { $0 != ")" }
-            guard scanner.take(oneOf: ")") else { throw Self.malformed }
+        // JavaScript adds the name of the zone in parentheses, and Java in brackets.
+        if fields[.offset] != nil, scanner.take(oneOf: "([") {
+            _ = scanner.take { $0 != ")" && $0 != "]" }
+            guard scanner.take(oneOf: ")]") else { throw Self.malformed }
             return
         }
         let digits = scanner.digits()

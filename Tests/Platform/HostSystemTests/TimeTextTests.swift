@@ -20,9 +20,10 @@ import Testing
         // Go
         "2027-01-09 14:00:00 +0000 UTC m=+0.000012", "2027-01-09 22:00:00 +0800 CST",
         "2027-01-09 17:00:00 +0300 +03",
-        // systemd, HTTP and JavaScript
+        // systemd, HTTP, JavaScript and Java
         "Sat 2027-01-09 14:00:00 UTC", "Sat, 09 Jan 2027 14:00:00 GMT",
         "Sat Jan 09 2027 15:00:00 GMT+0100 (Central European Standard Time)",
+        "2027-01-09T15:00+01:00[Europe/Paris]",
         // Unix times
         "1799503200", "@1799503200", "1799503200.0001", "1799503200000", "1799503200000000",
         "1799503200000000000",
