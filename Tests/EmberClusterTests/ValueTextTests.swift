@@ -24,12 +24,17 @@ private func refusal<Value>(_ parse: @autoclosure () throws -> Value) -> String 
         }
     }
 
-    @Test func `a setting in milliseconds also takes a bare integer`() throws {
+    @Test func `a setting that counts a unit also takes a bare integer`() throws {
         for text in ["1500", "1500\r", "1.5s", "1.5e+03"] {
-            #expect(try DurationText.milliseconds(text) == 1_500)
+            #expect(try DurationText.count(text, of: .milliseconds) == 1_500)
         }
-        #expect(refusal(try DurationText.milliseconds("1.500")).contains("no unit"))
-        #expect(refusal(try DurationText.milliseconds("9999999999999999")).contains("too long"))
+        #expect(try DurationText.count("0.25ms", of: .microseconds) == 250)
+        for (text, cause) in [
+            ("1.500", "no unit"), ("9999999999999999", "too long"),
+            ("1.500ms", "number of milliseconds"), ("0.1ns", "number of milliseconds"),
+        ] {
+            #expect(refusal(try DurationText.count(text, of: .milliseconds)).contains(cause))
+        }
     }
 
     @Test(arguments: [
@@ -45,6 +50,7 @@ private func refusal<Value>(_ parse: @autoclosure () throws -> Value) -> String 
     @Test(arguments: [
         ("comma", "1,024|1,5gb|1.000.000|1_000"), ("negative", "-1"), ("decimals", "0.5|1.000"),
         ("too large", "8EiB|9223372036854775808|9223372036854775807kb|1e255"),
+        ("write GiB for a size from INFO", "1.00G|1.5G|1.5g"), ("write KiB", "976.56K"),
         ("less than a byte", "0.0001kb"), ("KiB, MiB", " |gb|+1|1x|1Gbit|1 024|1gb1|50%|1mb/s"),
     ])
     func `a bad size is refused with its cause`(cause: String, texts: String) {
@@ -79,7 +85,7 @@ private func refusal<Value>(_ parse: @autoclosure () throws -> Value) -> String 
             for text in [DurationText.string(duration), "\(seconds) sec", "PT\(seconds)S"] {
                 #expect(try DurationText.duration(text) == duration, "\(text)")
             }
-            #expect(try SizeText.bytes("\(seconds)k") == count)
+            #expect(try SizeText.bytes("\(seconds)e3") == count)
             for unit in ["kb", "Ki", " KiB"] {
                 #expect(try SizeText.bytes("\(count)\(unit)") == count << 10)
             }
@@ -95,7 +101,7 @@ private func refusal<Value>(_ parse: @autoclosure () throws -> Value) -> String 
             let text = (0...random.next() % 6).map { _ in pieces.randomElement(using: &random)! }
                 .joined()
             #expect((try? SizeText.bytesPerSecond(text)) ?? 0 >= 0, "\(text)")
-            #expect((try? DurationText.milliseconds(text)) ?? 0 >= 0, "\(text)")
+            #expect((try? DurationText.count(text, of: .microseconds)) ?? 0 >= 0, "\(text)")
             let line = CronLine.normalized("0 0 * \(text) \(text)")
             #expect(CronLine.normalized(line) == line, "\(text)")
         }

@@ -4,6 +4,13 @@
 /// ISO 8601 (`PT15M`), and Python and PostgreSQL (`1 day, 2:30:00`). A day has 24 hours. The
 /// console has a copy in `duration.js`, and both are tested against `durations.txt`.
 package enum DurationText {
+    /// What a setting counts. The raw value is in nanoseconds.
+    package enum Unit: Int64, Sendable {
+        case microseconds = 1_000
+        case milliseconds = 1_000_000
+        case seconds = 1_000_000_000
+    }
+
     private static let millisecond: Int64 = 1_000_000
     private static let second = 1_000 * millisecond
     private static let minute = 60 * second
@@ -34,13 +41,7 @@ package enum DurationText {
 
     /// Reads a duration, rounded down to whole milliseconds. Only 0 needs no unit.
     package static func duration(_ text: some StringProtocol) throws(ValueError) -> Duration {
-        var scanner = try ValueScanner(text)
-        var sum = Sum()
-        if scanner.take(oneOf: "Pp") {
-            try readISO(&scanner, into: &sum)
-        } else {
-            repeat { try readPart(&scanner, into: &sum) } while !scanner.isAtEnd
-        }
+        let sum = try sum(of: text)
         // Zero often turns a feature off.
         guard sum.isZero || sum.nanoseconds >= millisecond else {
             throw ValueError("the duration is less than a millisecond")
@@ -48,14 +49,19 @@ package enum DurationText {
         return .milliseconds(sum.nanoseconds / millisecond)
     }
 
-    /// Reads a setting whose name has the unit, as `lease_ms` has. So it also takes a bare integer.
-    package static func milliseconds(_ text: some StringProtocol) throws(ValueError) -> Int64 {
+    /// Reads a setting that counts a unit, as `lease_ms` does. So it also takes a bare integer.
+    package static func count(
+        _ text: some StringProtocol, of unit: Unit
+    ) throws(ValueError) -> Int64 {
         var scanner = try ValueScanner(text)
-        guard let number = try scanner.number(), number.isInteger, scanner.isAtEnd else {
-            return try duration(text).wholeMilliseconds
+        if let number = try scanner.number(), number.isInteger, scanner.isAtEnd {
+            guard let count = number.times(1, limit: limit / unit.rawValue) else { throw tooLong }
+            return count
         }
-        guard let count = number.times(1, limit: limit / millisecond) else { throw tooLong }
-        return count
+        let sum = try sum(of: text)
+        guard sum.isZero || sum.nanoseconds > 0, sum.nanoseconds.isMultiple(of: unit.rawValue)
+        else { throw ValueError("the duration must be a whole number of \(unit)") }
+        return sum.nanoseconds / unit.rawValue
     }
 
     /// The whole milliseconds of a duration that is not negative, as in `1m30s` or `0s`.
@@ -83,6 +89,17 @@ package enum DurationText {
             isZero = isZero && number.isZero
             lastUnit = unit
         }
+    }
+
+    private static func sum(of text: some StringProtocol) throws(ValueError) -> Sum {
+        var scanner = try ValueScanner(text)
+        var sum = Sum()
+        if scanner.take(oneOf: "Pp") {
+            try readISO(&scanner, into: &sum)
+        } else {
+            repeat { try readPart(&scanner, into: &sum) } while !scanner.isAtEnd
+        }
+        return sum
     }
 
     private static func readPart(

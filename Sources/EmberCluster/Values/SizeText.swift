@@ -53,6 +53,15 @@ package enum SizeText {
         guard unit > 1 || number.isInteger else {
             throw ValueError("a number of bytes has no decimals; remove the point, or add a unit")
         }
+        // `1.5G` is binary for INFO, du and systemd, and decimal for Kubernetes. Redis refuses it.
+        guard name.count > 1 || number.isInteger else {
+            let prefix = name.uppercased()
+            throw ValueError(
+                """
+                with decimals, \(name) could mean powers of 1000 or of 1024; write \(prefix)iB \
+                for a size from INFO, du or systemd, or else a whole number
+                """)
+        }
         guard let count = number.times(unit, limit: .max) else {
             throw ValueError("the size is too large")
         }

@@ -414,9 +414,12 @@ import Testing
         #expect(good.problems == [] && good.settings.resp.memoryLimit == 3 << 29)
         #expect(good.settings.engine.leaseLength == .seconds(2))
         #expect(!good.settings.hasWitness)
+        let slow = read(base + ["--slowlog-log-slower-than-us", "25ms"])
+        #expect(slow.settings.resp.slowLogMicroseconds == 25_000)
         for (option, text, cause) in [
             ("--client-buffer-limit", "-1", "negative"), ("--client-buffer-limit", "+1", "KiB"),
             ("--client-buffer-limit", "", "KiB"), ("--max-memory", "1,5gb", "comma"),
+            ("--max-memory", "1.00G", "write GiB"),
             ("--lease-ms", "1M", "minutes or months"), ("--lease-ms", "1h", "200 to 120000"),
         ] {
             #expect(read(base + [option, text]).problems.map { $0.contains(cause) } == [true])

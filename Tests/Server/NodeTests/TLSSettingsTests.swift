@@ -43,7 +43,10 @@ import TransportSecurity
         let line = "\(files) --tls-ca-cert-file \(ca.file)"
         #expect(read(files).settings.tls.clientAuthentication == .off)
         #expect(read(line).settings.tls.clientAuthentication == .required)
-        #expect(read(line + " --tls-auth-clients no").settings.tls.clientAuthentication == .off)
+        for word in ["no", "False"] {
+            let tls = read(line + " --tls-auth-clients \(word)").settings.tls
+            #expect(tls.clientAuthentication == .off)
+        }
     }
 
     @Test func `settings that would protect nothing are refused`() {

@@ -56,7 +56,9 @@ import Testing
     @Test(arguments: [
         ("maxmemory", "1GiB", "1073741824"), ("maxmemory", "1g", "1000000000"),
         ("timeout", "5min", "300"), ("busy-reply-threshold", "1.5s", "1500"),
-        ("activedefrag", "False", "no"),
+        ("activedefrag", "False", "no"), ("slowlog-log-slower-than", "2.5ms", "2500"),
+        ("commandlog-reply-larger-than", "1mb", "1048576"),
+        ("commandlog-reply-larger-than", "-1", "-1"),
     ])
     func `a value is shown as Redis spells it`(name: String, text: String, shown: String)
         async throws

@@ -41,6 +41,13 @@ import Testing
         }
     }
 
+    @Test func `a Boolean Redis parameter needs no quotes in the cluster file`() throws {
+        var reader = SchemaReader()
+        let node = try YAMLNode.parse("settings: {parameters: {activedefrag: yes}}")
+        let file = try reader.read(node, as: .root)
+        #expect(file[["settings", "parameters", "activedefrag"]] == .text("yes"))
+    }
+
     @Test func `the cluster file takes units, YAML's Booleans and the names of cron`() throws {
         let text = """
             settings: {automatic_failover: False, max_lag_ms: 1m30s, lease_ms: 1500}

@@ -1,4 +1,5 @@
 import ClusterService
+import EmberCluster
 import Keyspace
 import RESPCodec
 
@@ -16,7 +17,7 @@ enum CommandLogCommands {
     private static func threshold(
         _ names: [StaticString], of kind: CommandLog.Kind
     ) -> ConfigParameter {
-        .number(names, -1...Int.max) {
+        .number(names, -1...Int.max, isMemory: kind != .slow, timeUnit: .microseconds) {
             $0.commandLog.threshold(of: kind)
         } set: {
             $0.commandLog.setThreshold(of: kind, to: $1)

@@ -68,13 +68,14 @@ extension ConfigParameter {
     ///   - inForce: What the node makes of a number that Redis accepts.
     static func number(
         _ names: [StaticString], _ range: ClosedRange<Int>, isMemory: Bool = false,
-        timeUnit: Duration? = nil,
+        timeUnit: DurationText.Unit? = nil,
         inForce: @escaping @Sendable (Int) -> Int = { $0 },
         get read: @escaping @Sendable (ServerContext) -> Int,
         set: @escaping @Sendable (ServerContext, Int) -> Void
     ) -> Self {
         let parse: Parser = { (text: String) throws(ParameterError) -> String in
-            let number = isMemory ? try size(text) : try integer(text, counting: timeUnit)
+            let number =
+                isMemory ? try size(text, in: range) : try integer(text, counting: timeUnit)
             guard range.contains(number) else {
                 throw ParameterError(
                     "argument must be between \(range.lowerBound) and \(range.upperBound) inclusive"
@@ -87,27 +88,25 @@ extension ConfigParameter {
             value: { "\(read($0))" })
     }
 
-    private static func size(_ text: String) throws(ParameterError) -> Int {
+    private static func size(_ text: String, in range: ClosedRange<Int>) throws(ParameterError)
+        -> Int
+    {
+        // It turns a command log off.
+        if text == "-1", range.contains(-1) { return -1 }
         do { return try SizeText.bytes(text) } catch {
             throw ParameterError("argument must be a memory value", cause: error)
         }
     }
 
     private static func integer(
-        _ text: String, counting timeUnit: Duration?
+        _ text: String, counting timeUnit: DurationText.Unit?
     ) throws(ParameterError) -> Int {
         // Redis takes neither a plus sign nor leading zeros in an integer.
         if let integer = Int(text), "\(integer)" == text { return integer }
         let reason = "argument couldn't be parsed into an integer"
         guard let timeUnit, Int(text) == nil else { throw ParameterError(reason) }
-        let duration: Duration
-        do { duration = try DurationText.duration(text) } catch {
+        do { return Int(try DurationText.count(text, of: timeUnit)) } catch {
             throw ParameterError(reason, cause: error)
         }
-        guard duration.wholeMilliseconds.isMultiple(of: timeUnit.wholeMilliseconds) else {
-            throw ParameterError(
-                reason, cause: ValueError("write a multiple of \(DurationText.string(timeUnit))"))
-        }
-        return Int(duration.wholeMilliseconds / timeUnit.wholeMilliseconds)
     }
 }

@@ -84,7 +84,7 @@ struct ConfigParameter: Sendable {
         .fixed("daemonize") { _ in "no" },
         .fixed("databases") { "\($0.serving.routing.databaseCount)" },
         .fixed("io-threads") { "\($0.settings.threads)" },
-        .number(["latency-monitor-threshold"], 0...Int.max, timeUnit: .milliseconds(1)) {
+        .number(["latency-monitor-threshold"], 0...Int.max, timeUnit: .milliseconds) {
             $0.latency.milliseconds
         } set: {
             $0.latency.milliseconds = $1
@@ -142,14 +142,14 @@ struct ConfigParameter: Sendable {
         },
         .fixed("tcp-backlog") { "\($0.settings.backlog)" },
         .number(
-            ["tcp-keepalive"], 0...Int(Int32.max), timeUnit: .seconds(1),
+            ["tcp-keepalive"], 0...Int(Int32.max), timeUnit: .seconds,
             inForce: { min($0, KeepAlive.secondsMax) }
         ) {
             $0.keepAlive.seconds
         } set: {
             $0.keepAlive.change(to: $1, for: $0.registry)
         },
-        .number(["timeout"], 0...Int(Int32.max), timeUnit: .seconds(1)) {
+        .number(["timeout"], 0...Int(Int32.max), timeUnit: .seconds) {
             $0.idleSecondsMax.load(ordering: .relaxed)
         } set: {
             $0.idleSecondsMax.store($1, ordering: .relaxed)

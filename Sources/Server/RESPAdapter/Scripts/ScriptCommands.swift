@@ -53,13 +53,13 @@ enum ScriptCommands {
 
     static let parameters: [ConfigParameter] = [
         .number(
-            ["busy-reply-threshold", "lua-time-limit"], 0...Int.max, timeUnit: .milliseconds(1)
+            ["busy-reply-threshold", "lua-time-limit"], 0...Int.max, timeUnit: .milliseconds
         ) {
             $0.scripts.settings.busyMilliseconds
         } set: {
             $0.scripts.settings.busyMilliseconds = $1
         },
-        .number(["script-time-limit"], ScriptSettings.limitRange, timeUnit: .milliseconds(1)) {
+        .number(["script-time-limit"], ScriptSettings.limitRange, timeUnit: .milliseconds) {
             $0.scripts.settings.limitMilliseconds
         } set: {
             $0.scripts.settings.limitMilliseconds = $1

@@ -377,7 +377,7 @@ extension Setting {
         [
             Setting(
                 "slowlog-log-slower-than-us", \.resp.slowLogMicroseconds,
-                .number(0...3_600_000_000, unit: "MICROSECONDS"),
+                .count(of: .microseconds, 0...3_600_000_000),
                 help: """
                     execution time at which a command is recorded in SLOWLOG; CONFIG SET \
                     slowlog-log-slower-than changes it until the next start

@@ -88,7 +88,10 @@ extension SettingType where Value: Equatable {
         return simple(unit ?? all, limits: unit == nil ? nil : all, refusal: refusal) { value in
             words.first { $0.value == value }?.word
         } parse: { text in
-            words.first { $0.word == text }?.value
+            if let choice = words.first(where: { $0.word == text }) { return choice.value }
+            // Beside other choices, `yes` and `no` still have all spellings of a Boolean.
+            guard let flag = try? BooleanText.value(text) else { return nil }
+            return words.first { (try? BooleanText.value($0.word)) == flag }?.value
         }
     }
 }
@@ -122,6 +125,18 @@ extension SettingType<Int> {
     }
 
     static func port(from lowest: Int) -> Self { number(lowest...65_535, unit: "PORT") }
+
+    /// A bare number of the unit, or a duration.
+    static func count(of unit: DurationText.Unit, _ range: ClosedRange<Int>) -> Self {
+        let limits = "\(range.lowerBound) to \(range.upperBound)"
+        let refusal = "is not a duration from \(limits) \(unit)"
+        return simple("\(unit)".uppercased(), limits: limits, refusal: refusal) {
+            String($0)
+        } parse: { text in
+            let count = Int(try DurationText.count(text, of: unit))
+            return range.contains(count) ? count : nil
+        }
+    }
 
     /// Bytes, also with a unit. The text shows whole mebibytes.
     static func bytes(_ range: ClosedRange<Int>) -> Self {
@@ -162,13 +177,11 @@ extension SettingType<Int?> {
 
 extension SettingType<Duration> {
     static func milliseconds(_ range: ClosedRange<Int>) -> Self {
-        let limits = "\(range.lowerBound) to \(range.upperBound)"
-        let refusal = "is not a duration from \(limits) milliseconds"
-        return simple("MILLISECONDS", limits: limits, refusal: refusal) {
+        let count = SettingType<Int>.count(of: .milliseconds, range)
+        return Self(unit: count.unit, limits: count.limits) {
             String($0.wholeMilliseconds)
-        } parse: { text in
-            let count = Int(try DurationText.milliseconds(text))
-            return range.contains(count) ? .milliseconds(count) : nil
+        } parse: { text, problems in
+            count.parse(text, &problems).map { .milliseconds($0) }
         }
     }
 }

@@ -7,6 +7,8 @@ indirect enum FileSchema: Sendable {
     /// A number of milliseconds, or a duration with units.
     case milliseconds
     case text
+    /// The value of a Redis parameter. The nodes parse it, so a Boolean needs no quotes.
+    case parameter
     /// It is read as the nodes store it, so that an unchanged schedule shows no difference.
     case cron
     /// `env: NAME` or `file: PATH`, in place of the secret itself.
@@ -40,7 +42,7 @@ indirect enum FileSchema: Sendable {
 
     private static let settings = fields(
         ClusterSetting.all.map { ($0.name, FileSchema($0)) }
-            + [("parameters", named(nullable(text)))])
+            + [("parameters", named(nullable(parameter)))])
 
     private static let user = fields([
         ("role", text), ("is_enabled", flag), ("needs_password", flag),
@@ -80,9 +82,10 @@ struct SchemaReader {
         case (.milliseconds, .scalar(let word, _)):
             // As for a number, because some readers take 010 for 8.
             if let number = Int64(word), String(number) != word { break }
-            do { return .number(try DurationText.milliseconds(word)) } catch {
+            do { return .number(try DurationText.count(word, of: .milliseconds)) } catch {
                 throw Self.fault("must be a duration", at: path, node.line, hint: "\(error)")
             }
+        case (.parameter, .scalar(let text, _)): return .text(text)
         case (.cron, _):
             return .text(CronLine.normalized(try read(node, as: .text, at: path).text ?? ""))
         case (.number, .scalar(let word, true)):
@@ -153,7 +156,7 @@ extension FileSchema {
         case .number: ("must be a whole number", "write digits only, without quotes or a unit")
         case .milliseconds:
             ("must be a duration", "write milliseconds without leading zeros, or add a unit")
-        case .text, .cron: ("must be a string", "put the text in quotes")
+        case .text, .parameter, .cron: ("must be a string", "put the text in quotes")
         case .secret:
             (
                 """

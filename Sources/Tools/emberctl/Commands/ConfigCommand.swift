@@ -104,7 +104,7 @@ struct ConfigCommand: ParsableCommand {
             switch present {
             case .flag?: return .flag(try BooleanText.value(text))
             case .number? where name.hasSuffix("_ms"):
-                return .number(try DurationText.milliseconds(text))
+                return .number(try DurationText.count(text, of: .milliseconds))
             case .number?:
                 guard let number = Int64(text) else { throw ValueError("write a whole number") }
                 return .number(number)
