@@ -44,7 +44,7 @@ choose_build() {
     # Unoptimized code compiles in half the time when one compiler process reads each module once.
     local whole_module=(-index-ignore-system-modules -whole-module-optimization -disable-batch-mode
         -no-emit-module-separately-wmo)
-    # Debug information takes time to compile, and a backtrace names the functions without it.
+    # Debug information takes time to compile, and a backtrace's functions can be named without it.
     options=(-debug-info-format none)
     case $variant in
     shared | mutants)

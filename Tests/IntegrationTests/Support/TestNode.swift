@@ -139,6 +139,14 @@ final class TestNode {
     }
 
     var logText: String { (try? String(contentsOfFile: log, encoding: .utf8)) ?? "" }
+
+    /// The functions in the backtrace of a crash. The log has only their offsets, which are of no
+    /// use once the build is gone.
+    func crashedFunctions() async -> String? {
+        let offsets = logText.matches(of: /ember-node\+(0x[0-9a-f]+)/).map { String($0.1) }
+        guard !offsets.isEmpty else { return nil }
+        return try? await run(["addr2line", "-f", "-p", "-e", Environment.node] + offsets).line
+    }
 }
 
 /// Kills the nodes so that none of them sees another one end. Otherwise those that are killed last
@@ -169,6 +177,7 @@ func withNodes<T>(
                 print(
                     "--- log of node \(node.client.port)", lines.joined(separator: "\n"),
                     separator: "\n")
+                if let functions = await node.crashedFunctions() { print(functions) }
             }
             throw error
         }
