@@ -73,13 +73,33 @@ import Testing
         try expectOnePass(over: own)
     }
 
-    @Test func `segments that a whole base has replaced leave nothing in the store`() throws {
+    /// Its base is whole, and the segments before it are still there.
+    private func primaryAfterRewrite() throws -> KeptStore {
         let own = try primary(valueByteCount: 1_000)
         try #require(own.store.beginBase())
         for _ in 0..<20_000 where own.store.isRewriting {
             _ = own.store.copyNext(byteLimit: 10_000)
         }
         try own.commit()
+        return own
+    }
+
+    @Test func `a record that fails counts only if it is part of the store`() throws {
+        let disk = try primaryAfterRewrite().disk
+        func recover(refusing refused: StoreJournal.Kind) throws {
+            let sink = AppendOnlyLogSink(
+                take: { kind, _ throws(LinkEnd) in
+                    if kind == refused { throw .malformed("refused") }
+                }, discard: {})
+            _ = try AppendOnlyLog.recover(on: disk, into: sink)
+        }
+        // Only the replaced segments have effects.
+        try recover(refusing: .effects)
+        #expect(throws: AppendOnlyLogError.self) { try recover(refusing: .copy) }
+    }
+
+    @Test func `segments that a whole base has replaced leave nothing in the store`() throws {
+        let own = try primaryAfterRewrite()
         let before = try load(from: own.volume)
         #expect(try KeptStore(own.volume).digest == own.digest)
         // The flush removes the old segments.
