@@ -1,6 +1,5 @@
+// The crash handler. It is written in C, because a signal handler may not use the Swift runtime.
 #define _GNU_SOURCE
-#include "crash.h"
-
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
@@ -13,6 +12,7 @@
 #include <unistd.h>
 
 #include "crash_parts.h"
+#include "witness.h"
 
 /// All signals whose default action is a core dump.
 static const char *const signal_names[] = {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "crash.h"
+#include "witness.h"
 
 static volatile int depth;
 
