@@ -47,6 +47,8 @@ package enum TextFile {
     ) throws(TextFileError) -> [UInt8] {
         var bytes: [UInt8] = []
         var block = [UInt8](repeating: 0, count: 16 << 10)
+        // The file may hold a private key.
+        defer { explicit_bzero(&block, 16 << 10) }
         while bytes.count <= byteLimit {
             let count = block.withUnsafeMutableBytes {
                 Glibc.read(descriptor, $0.baseAddress, $0.count)

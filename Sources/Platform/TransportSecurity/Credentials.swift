@@ -217,7 +217,7 @@ final class Identity: @unchecked Sendable {
         self.chain = chain
     }
 
-    private func load(_ chain: [UInt8], _ key: [UInt8]) -> Int32 {
+    private func load(_ chain: [UInt8], _ key: ArraySlice<UInt8>) -> Int32 {
         chain.withDatum { chain in
             key.withDatum {
                 gnutls_certificate_set_x509_key_mem(handle, chain, $0, GNUTLS_X509_FMT_PEM)
@@ -229,7 +229,9 @@ final class Identity: @unchecked Sendable {
         "\(file.path) contains no private key that can be read without a password"
     }
 
-    private static func mismatch(of files: CredentialFiles.Pair, _ key: [UInt8]) -> TLSError {
+    private static func mismatch(of files: CredentialFiles.Pair, _ key: ArraySlice<UInt8>)
+        -> TLSError
+    {
         let path = files.certificate.path
         let position = files.certificate.certificates.firstIndex {
             ((try? Identity())?.load($0.text, key) ?? -1) >= 0

@@ -27,7 +27,7 @@ package struct CurlFiles: Sendable {
         if let keyFile, keyFile != certificateFile { key = try PEMFile(fileOrPipe: keyFile) }
         _ = try Identity((certificate, key), as: .client)
         self.certificateFile = Self.path(of: certificate.chain, from: certificate)
-        self.keyFile = Self.path(of: key.key ?? [], from: key)
+        self.keyFile = Self.path(of: Array(key.key ?? []) + "\n".utf8, from: key)
     }
 
     /// The path for a file of CAs that may be replaced while the process runs. A file that cannot

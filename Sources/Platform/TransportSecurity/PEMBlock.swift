@@ -7,8 +7,8 @@ internal import HostSystem
 struct PEMBlock {
     /// Such as `CERTIFICATE`.
     let label: String
-    /// The text between the BEGIN line and the END line.
-    let body: ArraySlice<UInt8>
+    /// From the start of the BEGIN line to the last dash of the END line. It is no copy.
+    let bytes: ArraySlice<UInt8>
 
     private static let begin = Array("-----BEGIN ".utf8)
     private static let end = Array("-----END ".utf8)
@@ -17,9 +17,7 @@ struct PEMBlock {
     var isCertificate: Bool { ["CERTIFICATE", "X509 CERTIFICATE"].contains(label) }
     var isPrivateKey: Bool { label.hasSuffix("PRIVATE KEY") }
 
-    var text: [UInt8] {
-        Array("-----BEGIN \(label)-----".utf8) + body + Array("-----END \(label)-----\n".utf8)
-    }
+    var text: [UInt8] { Array(bytes) + "\n".utf8 }
 
     /// Skips everything between the blocks, in whatever encoding it is.
     ///
@@ -42,9 +40,9 @@ struct PEMBlock {
             let lastLine = end + label + dashes
             guard let stop = position(of: dashes, in: rest), rest[stop...].starts(with: lastLine)
             else { return nil }
-            blocks.append(
-                PEMBlock(label: String(decoding: label, as: UTF8.self), body: rest[..<stop]))
             rest = rest[(stop + lastLine.count)...]
+            let whole = bytes[line.startIndex..<rest.startIndex]
+            blocks.append(PEMBlock(label: String(decoding: label, as: UTF8.self), bytes: whole))
         }
         return blocks
     }

@@ -2,16 +2,16 @@ internal import CGnuTLS
 internal import Glibc
 internal import HostSystem
 
-/// The certificates and the key of a file, in a form that GnuTLS reads.
-struct PEMFile {
+/// The certificates and the key of a file, in a form that GnuTLS reads. A node reads its key
+/// again and again, so the key is not copied, and is wiped when the object is let go.
+final class PEMFile {
     let path: String
-    let bytes: [UInt8]
-    let certificates: [TrustedCertificate]
-    /// The first private key, as PEM; nil if the file has none.
-    let key: [UInt8]?
+    private(set) var bytes: [UInt8] = []
+    private(set) var certificates: [TrustedCertificate] = []
+    private var keyRange: Range<Int>?
 
-    /// Reads a regular file. A node reads its files again and again, which a pipe does not allow.
-    init(_ path: String) throws(TLSError) {
+    /// Reads a regular file. A pipe could not be read a second time.
+    convenience init(_ path: String) throws(TLSError) {
         var status = stat()
         guard stat(path, &status) == 0 else {
             throw TLSError("\(path): \(String(cString: strerror(errno)))")
@@ -37,8 +37,13 @@ struct PEMFile {
         certificates = try blocks.map { (block) throws(TLSError) in
             try TrustedCertificate(block, in: path)
         }.compactMap(\.self)
-        key = blocks.first(where: \.isPrivateKey)?.text
+        keyRange = blocks.first(where: \.isPrivateKey)?.bytes.indices
     }
+
+    deinit { bytes.withUnsafeMutableBytes { gnutls_memset($0.baseAddress, 0, $0.count) } }
+
+    /// The first private key, as PEM; nil if the file has none. It must not outlive this object.
+    var key: ArraySlice<UInt8>? { keyRange.map { bytes[$0] } }
 
     /// All certificates, as PEM.
     var chain: [UInt8] { certificates.flatMap(\.text) }
@@ -57,6 +62,12 @@ struct PEMFile {
 }
 
 extension [UInt8] {
+    func withDatum<Result>(_ body: (UnsafePointer<gnutls_datum_t>) -> Result) -> Result {
+        self[...].withDatum(body)
+    }
+}
+
+extension ArraySlice<UInt8> {
     /// Lends the bytes to a function of GnuTLS that only reads them.
     func withDatum<Result>(_ body: (UnsafePointer<gnutls_datum_t>) -> Result) -> Result {
         withUnsafeBufferPointer { buffer in
