@@ -270,7 +270,9 @@ struct Node {
                 "SIGHUP: no cluster secrets to reload, because --cluster-secret-file is not set")
         }
         do throws(SecretError) {
-            let ring = try SecretFile.keyRing(in: file, dataDirectory: settings.dataDirectory)
+            let ring = try SecretFile.keyRing(in: file, dataDirectory: settings.dataDirectory) {
+                log.warning("\($0)")
+            }
             runtime.replaceRing(ring)
             log.notice(
                 "cluster secrets reloaded",

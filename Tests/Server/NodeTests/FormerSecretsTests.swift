@@ -41,7 +41,13 @@ import Testing
         let directory = try TemporaryDirectory()
         try directory.write(Array((Self.template + Self.secret).utf8), to: "secret")
         chmod(directory("secret"), 0o600)
-        let ring = try SecretFile.keyRing(in: directory("secret"), dataDirectory: directory("data"))
+        var warnings: [String] = []
+        let ring = try SecretFile.keyRing(
+            in: directory("secret"), dataDirectory: directory("data"), warn: { warnings.append($0) }
+        )
+        #expect(warnings.count == 1)
+        #expect(
+            warnings.allSatisfy { $0.contains("byte-order mark") && $0.contains("cannot join") })
         #expect(try ring == KeyRing(secretFile: Self.secret))
         #expect(try BootstrapTokens.read(directory("secret")).count == 1)
         #expect(try directory.names() == ["secret"])

@@ -67,3 +67,14 @@ def test_the_named_rotation_lets_a_member_upgrade(tmp_path, template, cause):
         assert cluster.get(LEVEL)["level"] == 8
         cluster.await_health()
         cluster.install(builds.current(), node)
+
+
+def test_a_new_node_says_why_it_cannot_join_with_the_same_file(tmp_path):
+    file = tmp_path / "secret"
+    file.touch(0o600)
+    file.write_bytes(MARK + secrets.token_hex(24).encode())
+    with UpgradeCluster(1, cluster_secret_file=file, **builds.previous()._asdict()) as cluster:
+        cluster.settings |= builds.current()._asdict()
+        node, = cluster.add_blank(1)
+        wait_until(lambda: re.search("byte-order mark.*cannot join", node.log_text()),
+                   "the log names the mark", 60, node)

@@ -43,6 +43,14 @@ enum FormerSecrets {
         """
     }
 
+    /// For a node without a cluster. It could learn the level only from members that understand it.
+    static func warning(of file: String, cause: String) -> String {
+        """
+        \(file): \(cause). This node ignores that part, so it cannot join nodes that run 0.8.0 \
+        with the same file until you rotate their secret; otherwise, remove that part
+        """
+    }
+
     private static func secrets(in text: String) -> [(line: Int, bytes: [UInt8])] {
         let isSpace = { (byte: UInt8) in " \t\r".utf8.contains(byte) }
         let lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)

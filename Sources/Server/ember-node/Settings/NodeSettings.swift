@@ -360,7 +360,9 @@ struct SettingsReader {
                 """)
         }
         do throws(SecretError) {
-            let ring = try SecretFile.keyRing(in: file, dataDirectory: settings.dataDirectory)
+            let ring = try SecretFile.keyRing(in: file, dataDirectory: settings.dataDirectory) {
+                warnings.append("\(origin("cluster-secret-file")): \($0)")
+            }
             settings.protection = BusProtection(ring: ring, phase: settings.secretPhase)
         } catch {
             problems.append("\(origin("cluster-secret-file")): \(error)")
