@@ -57,6 +57,16 @@ package enum SecretText {
         return first.text
     }
 
+    /// The secret in the value of a variable or a setting. Nobody sets one to a comment alone, and
+    /// other programs share it, so a single word is the secret even if it begins with `#`.
+    package static func value(_ text: String, of kind: Kind) throws(SecretFault) -> String {
+        let lines = TextFile.lines(of: text)
+        guard lines.count == 1, lines[0].hasPrefix("#"),
+            !lines[0].unicodeScalars.contains(where: { $0.isInvisible || $0 == "\u{FFFD}" })
+        else { return try single(in: text, of: kind) }
+        return String(lines[0])
+    }
+
     /// Nil for a line that is blank or a comment.
     private static func secret(
         in line: Scalars, of kind: Kind
@@ -103,7 +113,8 @@ package enum SecretText {
         }
         guard secret.first != " ", secret.last != " " else { throw .outerSpace }
         if secret.count > 1, let first = secret.first, let last = secret.last,
-            first.properties.isQuotationMark, last.properties.isQuotationMark
+            first.properties.isQuotationMark, last.properties.isQuotationMark,
+            first == last || !first.isASCII || !last.isASCII
         {
             throw .quotes
         }

@@ -104,6 +104,21 @@ import Testing
         #expect(!message.contains("hunter2"))
     }
 
+    @Test func `a generated password in a variable is refused only if it is in quotes`() throws {
+        let symbols = (33...126).map { String(Unicode.Scalar(UInt8($0))) }
+        for first in symbols {
+            for last in symbols where first != last || !["\"", "'"].contains(first) {
+                let password = first + "x7#b" + last
+                #expect(try SecretText.value(password + "\r\n", of: .password) == password)
+            }
+        }
+        #expect(try SecretText.value("#x7!b", of: .secret) == "#x7!b")
+        #expect(try SecretText.value("# ours\nx7!b", of: .password) == "x7!b")
+        for text in ["# ours", "#ours\nx7!b", "#x7!b ", "'x7!b'"] {
+            #expect(throws: SecretFault.self) { try SecretText.value(text, of: .password) }
+        }
+    }
+
     @Test func `a phrase may have spaces, and a token may not`() throws {
         #expect(try SecretText.single(in: " a long phrase ", of: .secret) == "a long phrase")
         #expect(try fault("a long phrase #1", .secret).cause == .trailingComment)

@@ -48,7 +48,7 @@ struct AWSEnvironment: Sendable {
     /// Applies the rule for secrets. Other servers than those of AWS allow keys with spaces.
     static func secret(_ text: String?, from source: String) throws(ArchiveError) -> String? {
         guard let text else { return nil }
-        do { return try SecretText.single(in: text, of: .secret) } catch {
+        do { return try SecretText.value(text, of: .secret) } catch {
             throw .unavailable("cannot read credentials: \(source): \(error)")
         }
     }

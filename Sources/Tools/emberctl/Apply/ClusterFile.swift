@@ -115,9 +115,10 @@ struct ClusterFile {
             former = String(text.split(whereSeparator: \.isNewline).first ?? "")
         }
         do {
-            return (
-                try Secret.parse(text, as: .password, from: Self.name(ofSource: source)), former
-            )
+            let current = try Secret.parse(
+                text, as: .password, from: Self.name(ofSource: source),
+                isVariable: source[["env"]] != nil)
+            return (current, former)
         } catch let failure as CommandError {
             throw error(at: path, failure.message, hint: failure.hint)
         }

@@ -7,10 +7,13 @@ enum Secret {
     static func token(in path: String) throws -> String { try read(.token, in: path) }
 
     /// - Parameter source: What a message calls the place of the text.
-    static func parse(_ text: String, as kind: SecretText.Kind, from source: String) throws
-        -> String
-    {
-        do { return try SecretText.single(in: text, of: kind) } catch {
+    static func parse(
+        _ text: String, as kind: SecretText.Kind, from source: String, isVariable: Bool = false
+    ) throws -> String {
+        do {
+            return try isVariable
+                ? SecretText.value(text, of: kind) : SecretText.single(in: text, of: kind)
+        } catch {
             let message =
                 error.cause == .empty ? "\(source) is empty" : "\(source): \(error.reason)"
             throw CommandError(message, hint: error.advice, status: .usage)
