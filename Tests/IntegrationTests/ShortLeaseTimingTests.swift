@@ -25,6 +25,9 @@ extension RealProcesses {
                 try await eventually(
                     "the election timeout has followed",
                     holds: { try await findings(at: nodes[1]).contains("timeout is 150 ms") })
+                try await eventually(
+                    "the finding offers the shortest lease",
+                    holds: { try await findings(at: nodes[1]).contains("set lease_ms=450") })
                 try await setLease(450, through: nodes[1])
                 try await eventually(
                     "the lease fits the timings of all nodes",

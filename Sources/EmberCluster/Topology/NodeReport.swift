@@ -30,6 +30,9 @@ package struct NodeReport: Hashable, Sendable {
     package var leaseRisk: LeaseRisk?
     /// How the node keeps its keys while the cluster's durability is `sync`; 0.8.0 does not say it.
     package var syncPersistence: PersistenceMode?
+    /// The shortest lease that fits the node's election timeout, while the cluster's lease is
+    /// shorter; 0.8.0 does not say it.
+    package var leaseLengthMin: Duration?
 
     /// The maximum number of ``failures``. A node has about 20 checks.
     package static let failureLimit = 64

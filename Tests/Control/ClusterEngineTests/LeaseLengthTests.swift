@@ -183,7 +183,9 @@ import WireCodec
         cluster.run(for: .seconds(3))
         #expect(cluster.nodes[1].engine?.leaseLength == .seconds(2))
         #expect(cluster.conflict(0) == nil)
-        #expect(cluster.conflict(1) == .shortLease(.seconds(2), electionTimeout: .seconds(1)))
+        #expect(
+            cluster.conflict(1)
+                == .shortLease(.seconds(2), electionTimeout: .seconds(1), minimum: .seconds(3)))
     }
 
     @Test func `a leader waits for a stopped primary as long as its replica asks`() throws {

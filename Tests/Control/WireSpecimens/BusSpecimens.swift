@@ -90,6 +90,7 @@ extension Draw {
             LeaseRisk(lease: .seconds(2), stall: .milliseconds($0.int(1...9_000)), roundTrip: nil)
         }
         report.syncPersistence = optional { PersistenceMode.allCases[$0.int(0...2)] }
+        report.leaseLengthMin = report.leaseRisk?.stall
         return report
     }
 

@@ -13,6 +13,24 @@ import Testing
         return ReportAnswer(node: id, report: report, clockOffset: 0...0)
     }
 
+    @Test func `a lease that is too short is raised to fit the slowest node`() {
+        let view = ViewDraft.three.view
+        func remedies(_ minimums: [Int?]) -> [[Remedy]] {
+            var rules = FindingRules(view, ClusterSummary(view), wallTime: 60_000)
+            rules.answers = zip([node(1), node(2)], minimums).map { id, minimum in
+                var report = NodeReport()
+                report.failures = [.init(check: "lease_too_short", message: "short", since: 0)]
+                report.leaseLengthMin = minimum.map { .milliseconds($0) }
+                return ReportAnswer(node: id, report: report, clockOffset: 0...0)
+            }
+            return rules.findings(.leaseTooShort).map(\.commands.all)
+        }
+        #expect(remedies([3_000, 6_000]) == [[.setLease(.seconds(6), isMaximum: false)]])
+        // An older release does not say what it needs, and no lease is longer than two minutes.
+        #expect(remedies([nil]) == [[]])
+        #expect(remedies([3_000, 180_000]) == [[]])
+    }
+
     @Test func `the freezes of one node call for no longer lease`() {
         let view = ViewDraft.three.view
         var rules = FindingRules(view, ClusterSummary(view), wallTime: 60_000)

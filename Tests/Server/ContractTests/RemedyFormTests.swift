@@ -65,6 +65,13 @@ import Testing
         try forms.request.map { try Sent($0.method, filled($0.path), $0.body.map(filled)) }
     }
 
+    @Test func `each remedy has a specimen`() throws {
+        let source = try Repository.text(of: "Sources/Node/ClusterService/Findings/Remedy.swift")
+        let cases = source.matches(of: /\n    case (\w+)/).map { String($0.1) }
+        let covered = Remedy.specimens.map { String("\($0)".prefix { $0 != "(" }) }
+        #expect(Set(cases) == Set(covered))
+    }
+
     @Test func `curl sends the request of each remedy`() async throws {
         try await withRecorder { recorder in
             for remedy in Remedy.specimens {
@@ -83,6 +90,7 @@ import Testing
                 let forms = RemedyForms(remedy) { _ in recorder.url }
                 guard let wanted = try wanted(by: forms)?.essence else { continue }
                 #expect(forms.request?.emberctl_command == forms.emberctl)
+                #expect(forms.emberctl.contains("--dry-run") == forms.command.contains("dry_run"))
                 let (requests, output) = try await recorder.run(filled(forms.emberctl))
                 let sent = try requests.map { withoutAdditions(try Sent($0).essence, to: remedy) }
                 // emberctl looks names up before it acts, and begins a change with its dry run.

@@ -57,6 +57,8 @@ extension ClusterEngine {
         guard let length = state.settings.effectiveLease, length < settings.leaseLengthMin else {
             return nil
         }
-        return .shortLease(length, electionTimeout: settings.raft.electionTimeout)
+        return .shortLease(
+            length, electionTimeout: settings.raft.electionTimeout,
+            minimum: settings.leaseLengthMin)
     }
 }

@@ -53,5 +53,5 @@ package struct OwnCondition: Hashable, Sendable {
 package enum TimingConflict: Hashable, Sendable {
     /// The cluster's lease is too short for this node's election timeout, so leases may expire
     /// before an election ends.
-    case shortLease(Duration, electionTimeout: Duration)
+    case shortLease(Duration, electionTimeout: Duration, minimum: Duration)
 }

@@ -3,7 +3,7 @@ package import EmberCluster
 // The byte layouts of the report that a node gives about itself when another node asks:
 //
 // NodeReport  text release, text zone, varint wall time, records of Failure, optional LeaseRisk;
-//             tagged: 1 u8 persistence under sync
+//             tagged: 1 u8 persistence under sync, 2 varint milliseconds of the shortest lease
 // LeaseRisk   varint milliseconds of the lease, the stall and the round trip; 0 if there is none
 // Failure     text check, text message, varint since
 
@@ -15,6 +15,7 @@ extension NodeReport: WireCodable {
         writer.records(failures)
         writer.optional(leaseRisk)
         writer.tagged(1, syncPersistence)
+        writer.tagged(2, counter: leaseLengthMin.map { UInt64(clamping: $0.wholeMilliseconds) })
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -25,6 +26,7 @@ extension NodeReport: WireCodable {
         failures = try reader.records("failures", limit: Self.failureLimit)
         leaseRisk = try reader.optional("lease risk")
         syncPersistence = try reader.tagged(1, "persistence")
+        leaseLengthMin = try reader.taggedCounter(2, "shortest lease").map { .milliseconds($0) }
     }
 }
 

@@ -42,9 +42,12 @@ extension FindingRules {
         let others = conflicts.dropFirst().map(\.node)
         if !others.isEmpty { evidence += "; also affected: \(names(others))" }
         let remedy = "raise lease_ms, or restart these nodes with a lower --election-timeout-ms"
-        return [
-            Finding(.leaseTooShort, of: cluster, evidence, remedy: remedy, .only(.lengthenLease))
-        ]
+        let longest = Duration.milliseconds(ClusterSettings.leaseLengthRange.upperBound)
+        var commands = Finding.Commands.empty
+        if let length = answers?.compactMap(\.report.leaseLengthMin).max(), length <= longest {
+            commands = .only(.setLease(length, isMaximum: false))
+        }
+        return [Finding(.leaseTooShort, of: cluster, evidence, remedy: remedy, commands)]
     }
 
     /// The finding that delays on some nodes come close to the length of the lease. There is one
@@ -115,7 +118,7 @@ extension TimingConflict {
     /// The name and message under which the node lists this problem in its status report.
     var failure: (name: String, message: String) {
         switch self {
-        case .shortLease(let length, let timeout):
+        case .shortLease(let length, let timeout, _):
             (
                 Finding.Code.leaseTooShort.rawValue,
                 """

@@ -76,6 +76,9 @@ package struct FindingTracker: Sendable {
         var report = service.published.findings.report(
             failing, release: release, at: service.wallMilliseconds())
         report.leaseRisk = service.view.condition.leaseRisk
+        if case .shortLease(_, _, let minimum) = service.view.condition.timingConflict {
+            report.leaseLengthMin = minimum
+        }
         report.syncPersistence = service.persistence?.syncPersistence ?? .off
         return report
     }

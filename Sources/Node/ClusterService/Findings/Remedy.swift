@@ -70,8 +70,6 @@ package enum Remedy: Hashable, Sendable {
 
     // These are commands for a shell, and have no request.
 
-    /// The operator chooses the length.
-    case lengthenLease
     case synchronizeClock
     case replaceCertificate
     case requireCredentials
@@ -84,7 +82,7 @@ package enum Remedy: Hashable, Sendable {
             .acknowledgeFailover, .cancelOperation, .bootstrap, .assignSlots, .moveSlot,
             .rebalanceByMemory, .applyPlan, .enableFailover, .writeWithoutReplicas, .setLease,
             .resumeFailover, .resumeAutopilot, .backUp, .testArchive, .resetArchive, .restore,
-            .recoverShard, .dismiss, .lengthenLease:
+            .recoverShard, .dismiss:
             true
         case .cancelJoin, .deleteSetAside, .showStatus, .showTopology, .showUsage, .showLatency,
             .showConfig, .showRaft, .showFeatureLevel, .showSpec, .showPlan, .showArchive,

@@ -70,7 +70,6 @@ extension Remedy {
         case .listFlushes: Self.flushes
         case .listClients(let node): Self.clients(of: node)
         case .listUnformed(let node): Self.findings(.notFormed, seenBy: node)
-        case .lengthenLease: .shell("emberctl config set lease_ms=MILLISECONDS")
         case .synchronizeClock: .shell("timedatectl set-ntp true")
         case .replaceCertificate:
             .shell("cp NEW_KEY KEY_FILE && cp NEW_CERTIFICATE CERTIFICATE_FILE")

@@ -191,7 +191,14 @@ struct Provocation {
     }
 
     private func reportTiming(_ code: Finding.Code) {
-        guard code == .leaseAtRisk else { return fail([code.rawValue], for: 0) }
+        guard code == .leaseAtRisk else {
+            let failure = NodeReport.Failure(
+                check: code.rawValue, message: "it fails", since: StubCluster.created)
+            return report(of: 1) {
+                $0.failures = [failure]
+                $0.leaseLengthMin = .seconds(3)
+            }
+        }
         let risk = LeaseRisk(lease: .seconds(1), stall: nil, roundTrip: .milliseconds(600))
         report(of: 1) { $0.leaseRisk = risk }
     }
