@@ -81,7 +81,7 @@ function explanation({ checks, is_stale }) {
   const reasons = checks
     .filter(({ name, is_ok }) => !is_ok && !ADVISORY.includes(name))
     .slice(0, 1)
-    .map(({ message }) => `${capitalized(withAddresses(message).split(/[;:] |\.(?: |$)/)[0])}.`);
+    .map(({ evidence, message }) => `${capitalized(withAddresses(evidence ?? message))}.`);
   if (is_stale) reasons.push("This node has restarted and shows the last state that it saved.");
   if (reasons.length > 0) return reasons.join(" ");
   return [

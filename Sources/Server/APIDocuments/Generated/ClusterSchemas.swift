@@ -428,11 +428,14 @@ public struct ClusterCheckDocument: Codable, Hashable, Sendable {
     public var is_ok: Bool
     /// The result in words, often with a suggested fix. The wording may change.
     public var message: String
+    /// The message without its suggested fix, if the check fails because of a finding.
+    public var evidence: String?
 
-    package init(name: String, is_ok: Bool, message: String) {
+    package init(name: String, is_ok: Bool, message: String, evidence: String? = nil) {
         self.name = name
         self.is_ok = is_ok
         self.message = message
+        self.evidence = evidence
     }
 }
 

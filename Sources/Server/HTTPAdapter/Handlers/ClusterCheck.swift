@@ -33,9 +33,12 @@ struct ClusterCheck {
     let name: Name
     let passes: Bool
     let message: String
+    /// What is wrong, without the remedy.
+    var evidence: String?
 
     var document: ClusterCheckDocument {
-        ClusterCheckDocument(name: name.rawValue, is_ok: passes, message: message)
+        ClusterCheckDocument(
+            name: name.rawValue, is_ok: passes, message: message, evidence: evidence)
     }
 
     static func all(
@@ -51,8 +54,10 @@ struct ClusterCheck {
             guard let first = findings.first(where: { $0.severity == .critical }) ?? findings.first
             else { return ClusterCheck(name: name, passes: true, message: claim) }
             let others = findings.count > 1 ? " (and \(findings.count - 1) more)" : ""
+            let evidence = first.evidence + others
             return ClusterCheck(
-                name: name, passes: false, message: "\(first.evidence)\(others); \(first.remedy)")
+                name: name, passes: false, message: "\(evidence); \(first.remedy)",
+                evidence: evidence)
         }
     }
 
