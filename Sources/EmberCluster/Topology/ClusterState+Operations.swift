@@ -65,7 +65,8 @@ extension SkippedFailover {
             .unsupported(
                 """
                 automatic failovers are blocked, because the shard has had too many failovers; \
-                wait a minute, or unblock them with POST /v1/failovers/\(operationID)/acknowledge
+                wait a minute, or unblock them with 'emberctl operation acknowledge \
+                \(operationID)' (POST /v1/failovers/\(operationID)/acknowledge)
                 """)
         case .noCandidate:
             .blocked([

@@ -82,7 +82,7 @@ extension ClusterService {
                 pointer: "/durability",
                 message: """
                     the cluster has sync durability, and raising the feature level never lowers \
-                    it; use PATCH /v1/cluster/config for that
+                    it; use 'emberctl config set' (PATCH /v1/cluster/config) for that
                     """)
         }
         guard number != FeatureLevel.seventh.number else { throw .needs(.eighth) }

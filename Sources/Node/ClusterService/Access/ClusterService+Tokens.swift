@@ -58,7 +58,7 @@ extension ClusterService {
                 pointer: "/user",
                 message: """
                     cannot create a token for 'default', the user of unauthenticated clients; \
-                    create another user first with PUT /v1/users/{name}
+                    create another user first with 'emberctl user create' (PUT /v1/users/{name})
                     """)
         }
         guard let user = try await stableState().access.users[request.user] else {

@@ -293,7 +293,10 @@ extension RestoreRequest {
                 "to evict the keys that do not fit, set allow_eviction (--allow-eviction)")
         } else if allowsEviction {
             advice.append(
-                "allow_eviction applies only to an empty cluster that has an eviction policy")
+                """
+                allow_eviction (--allow-eviction) applies only to an empty cluster that has an \
+                eviction policy
+                """)
         }
         let message = ([shortage.clause] + advice).joined(separator: "; ")
         return Risk(code: .noMemory, subject: subject, message: message)

@@ -13,8 +13,8 @@ extension FindingRules {
                 "slots \(loss.slots) were reassigned to another shard without their keys",
                 remedy: """
                     to recover the keys, restore these slots to the last restorable time before \
-                    they were reassigned, with on_conflict set to keep; to accept the loss, \
-                    dismiss this finding
+                    they were reassigned, with on_conflict (--on-conflict) set to keep; to accept \
+                    the loss, dismiss this finding
                     """,
                 recovery: .showArchive)
         }

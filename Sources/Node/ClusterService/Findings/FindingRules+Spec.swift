@@ -90,8 +90,8 @@ extension FindingRules {
             return (remedy, .only(.addNode))
         case .noRoom:
             let remedy = """
-                raise maxmemory, free up disk space (GET /v1/set_aside lists saved key files \
-                that you may no longer need), or add larger nodes
+                raise maxmemory, add larger nodes, or free up disk space; 'emberctl set-aside \
+                list' (GET /v1/set_aside) shows saved key files that you may no longer need
                 """
             return (remedy, .only(.showPlan))
         case .noCandidate where !state.impairments.isEmpty:

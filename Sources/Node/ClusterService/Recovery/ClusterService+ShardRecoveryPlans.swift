@@ -268,8 +268,8 @@ extension ClusterView {
             state.shards[shard]?.primary == node
             ? "if it cannot serve the shard, stop it first"
             : """
-            fail over to it (see GET /v1/shards/\(shard)/failover_preview), or stop it first if it \
-            has no keys
+            fail over to it, or stop it first if it has no keys; see 'emberctl shard candidates \
+            \(shard.short)' (GET /v1/shards/\(shard)/failover_preview)
             """
         return .blocked(
             by: .nodeRunning, of: "node:\(node)",

@@ -73,7 +73,10 @@ extension ControlHandlers {
         guard let job = service.view.state.jobs[id], job.kindName != .backup || !job.status.isEnded
         else {
             return missing(
-                "Backup \(id) was not found in the archive; GET /v1/backups lists the backups.")
+                """
+                Backup \(id) was not found in the archive; 'emberctl backup list' (GET \
+                /v1/backups) lists the backups.
+                """)
         }
         let state = job.kindName == .backup ? "is still running" : "is not a backup"
         return missing("Operation \(id) \(state); see \(job.location).")
@@ -165,7 +168,11 @@ extension ControlHandlers {
     }
 
     private var missingSchedule: Problem {
-        missing("Backup schedule not found; GET /v1/backup_schedules lists the schedules.")
+        missing(
+            """
+            Backup schedule not found; 'emberctl backup schedule list' (GET /v1/backup_schedules) \
+            lists the schedules.
+            """)
     }
 }
 

@@ -80,7 +80,8 @@ extension ControlHandlers {
         _ matches: [HexIdentifier<Subject>], _ noun: String, named text: String, at location: String
     ) throws(Problem) -> HexIdentifier<Subject> {
         guard let id = matches.first else {
-            throw missing("There is no \(noun) \(text); see GET /v1/\(noun)s.")
+            throw missing(
+                "There is no \(noun) \(text); see 'emberctl node list' (GET /v1/\(noun)s).")
         }
         guard matches.count == 1 else {
             throw Problem(
