@@ -14,10 +14,10 @@ import RESPCodec
 
 /// Reads and writes the cursors of one store.
 ///
-/// A position is valid only in the order that the fingerprint names. With a cursor of another store,
-/// a primary begins the table again. A replica answers with an empty page, because a load balancer
-/// may send the next call to the right store. After ``skipLimit`` such calls in a row, that store
-/// is taken to be gone, and the replica begins again too.
+/// A position is valid only in the order that the fingerprint names. With a cursor of another
+/// store, a primary begins the table again. A replica answers with an empty page, because a load
+/// balancer may send the next call to the right store. After ``skipLimit`` such calls in a row,
+/// that store is taken to be gone, and the replica begins again too.
 struct CursorFormat {
     /// With random balancing over six nodes, one step in 100,000 meets so many others in a row.
     /// Higher: more empty pages when a scan moves to a replica.
