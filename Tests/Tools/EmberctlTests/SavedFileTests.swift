@@ -35,6 +35,19 @@ import Testing
         }
     }
 
+    @Test(arguments: ["users:\n\u{A0}\u{A0}app: {}", "settings:\n  max_lag_ms:\u{A0}5\n  a: 1"])
+    func `a no-break space is named`(text: String) {
+        let error = #expect(throws: CommandError.self) { try ClusterFile(text, at: "c.yaml") }
+        #expect(error?.hint?.hasPrefix("line 2 contains a no-break space") == true)
+    }
+
+    @Test(arguments: [("\n", "\n"), ("\r\n", "\r\n"), ("\r", "\n")])
+    func `the first line of a library ends with LF`(saved: String, sent: String) throws {
+        let folder = try TemporaryDirectory()
+        try folder.write(Array("#!lua name=a\(saved)return".utf8), to: "a.lua")
+        #expect(try LocalFile.luaCode(in: folder("a.lua")) == "#!lua name=a\(sent)return")
+    }
+
     @Test func `no directory is named after a tilde`() throws {
         let error = #expect(throws: CommandError.self) { try Directory.requireLocal("~/backup") }
         #expect(error?.message.hasSuffix("write the full path") == true)

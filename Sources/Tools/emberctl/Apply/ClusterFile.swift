@@ -32,7 +32,8 @@ struct ClusterFile {
             root = try reader.read(try YAMLNode.parse(text), as: .root)
         } catch {
             throw CommandError(
-                "\(location(error.line)): \(error.message)", hint: error.hint, status: .usage)
+                "\(location(error.line)): \(error.message)",
+                hint: Self.noBreakSpace(in: text, near: error.line) ?? error.hint, status: .usage)
         }
         lines = reader.lines
         for name in names(in: "users") { try completeUser(at: ["users", name], variables) }
@@ -68,6 +69,15 @@ struct ClusterFile {
     // MARK: Steps
 
     private func location(_ line: Int) -> String { "\(path == "-" ? "<stdin>" : path):\(line)" }
+
+    /// Text that was copied from a web page has such spaces. YAML takes them for letters, and may
+    /// notice that only in the next line.
+    private static func noBreakSpace(in text: String, near line: Int) -> String? {
+        let near = Array(zip(1..., TextFile.lines(of: text).prefix(line)).suffix(2))
+        return near.first { $1.prefix { $0 != "#" }.contains("\u{A0}") }.map { number, _ in
+            "line \(number) contains a no-break space (U+00A0); replace it with a plain space"
+        }
+    }
 
     private mutating func completeUser(
         at user: FileValue.Path, _ variables: (String) -> String?
@@ -131,7 +141,7 @@ struct ClusterFile {
             )
         }
         guard library[["code"]] == nil else { return }
-        let code = try content(of: library, at: path + ["file"]) { try LocalFile.read($0) }
+        let code = try content(of: library, at: path + ["file"], LocalFile.luaCode)
         // Even a dry run would send the content to a node.
         guard code.prefix(5).lowercased() == "#!lua" else {
             throw error(

@@ -73,7 +73,7 @@ struct FunctionCommand: ParsableCommand {
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
-            let code = try LocalFile.read(file)
+            let code = try LocalFile.luaCode(in: file)
             let name = try Self.name(in: code)
             let body = LibraryRequestDocument(code: code)
             var load = Change(try APIRequest("PUT", FunctionCommand.path(of: name), json: body))

@@ -29,6 +29,13 @@ enum LocalFile {
         }
     }
 
+    /// The code of a library. Lua reads CR as LF, but a node looks for LF after the first line.
+    static func luaCode(in path: String) throws -> String {
+        let code = try read(path)
+        if code.utf8.contains(UInt8(ascii: "\n")) { return code }
+        return String(code.map { $0 == "\r" ? "\n" : $0 })
+    }
+
     /// Throws unless ``replace(_:with:)`` may write there.
     ///
     /// - Returns: Whether the file exists.
