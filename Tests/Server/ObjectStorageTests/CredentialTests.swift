@@ -122,6 +122,16 @@ import Testing
         #expect(bucket.requests.last?.headers["authorization"]?.contains("/moon-1/") == true)
     }
 
+    @Test(arguments: ["aws_access_key_id = a", "aws_access_key_id =\naws_secret_access_key = b"])
+    func `half a key pair does not lead to the machine's role`(lines: String) async throws {
+        let server = try FakeServer { _, _ in .http(206) }
+        var variables = try environment(of: .machine, at: server.url)
+        variables["AWS_SHARED_CREDENTIALS_FILE"] = try directory.file("keys", "[default]\n" + lines)
+        let store = try server.store(variables)
+        #expect(try await unavailability { try await store.whole("a") }.contains("needs both"))
+        #expect(server.requests.isEmpty)
+    }
+
     @Test func `a metadata service that connects and stays silent suggests the hop limit`()
         async throws
     {

@@ -148,9 +148,12 @@ final class CredentialChain: Sendable {
         func secret(_ name: String) throws(ArchiveError) -> String? {
             try AWSEnvironment.secret(profile[name], from: "\(name) of the AWS profile")
         }
-        return try AccessKeys(
-            id: secret("aws_access_key_id"), secret: secret("aws_secret_access_key"),
-            token: secret("aws_session_token"))
+        let (id, key) = (try secret("aws_access_key_id"), try secret("aws_secret_access_key"))
+        guard (id == nil) == (key == nil) else {
+            throw .unavailable(
+                "the AWS profile needs both aws_access_key_id and aws_secret_access_key")
+        }
+        return try AccessKeys(id: id, secret: key, token: secret("aws_session_token"))
     }
 
     /// Calls `AssumeRoleWithWebIdentity` of STS, which needs no signature.
