@@ -99,7 +99,9 @@ import Testing
     }
 
     @Test func `variables from a file that was saved on Windows work`() {
-        let environment = ["EMBER_DATA_DIR=/d\r", "EMBER_MAX_MEMORY=1gb \r", "EMBER_ZONE=\"a\"\r"]
+        let environment = [
+            "\u{FEFF}EMBER_DATA_DIR=/d\r", "EMBER_MAX_MEMORY=1gb \r", "EMBER_ZONE=\"a\"\r",
+        ]
         let reader = SettingsReader(SettingSources(arguments: [], environment: environment))
         #expect(reader.problems == [])
         #expect(reader.settings.dataDirectory == "/d")
@@ -133,6 +135,7 @@ import Testing
             bind 127.0.0.1 -::1
             port 6379
             timeout 0
+            slowlog-max-len 128
             dir /var/lib/redis
             save 3600 1
             rdbcompression yes
@@ -149,7 +152,7 @@ import Testing
               requirepass: use the cluster's users and their ACL rules (see acl.md)
               maxmemory: use 'max-memory'
               timeout: use 'emberctl config set'
-              port, bind: the same name
+              port, bind, slowlog-max-len: the same name
             Leave out the other settings. See "Translate your configuration" in from-redis.md of \
             the manual, and ember-node --help.
             """

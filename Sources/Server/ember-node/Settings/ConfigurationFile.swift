@@ -67,7 +67,7 @@ struct ConfigurationFile {
         var seen = Set<String>()
         // Redis has some two hundred settings, so the first names are enough to recognize its file.
         let foreign = names.filter { seen.insert($0).inserted }.prefix(512).compactMap { name in
-            RedisCounterpart(of: name).map { (name: name, counterpart: $0) }
+            isOurs(name) ? nil : RedisCounterpart(of: name).map { (name: name, counterpart: $0) }
         }
         let isSentinel = seen.contains("sentinel")
         // One or two stray names in a file of ours are better served by a hint for their lines.

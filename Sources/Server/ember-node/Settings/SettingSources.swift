@@ -123,7 +123,9 @@ struct SettingSources {
     private mutating func parse(environment: [String]) -> [String: Value] {
         var found: [String: Value] = [:]
         var serviceLinks: [String] = []
-        for line in environment where line.hasPrefix("EMBER_") {
+        // The first name of an environment file may still have the file's byte-order mark.
+        for line in environment.map({ $0.drop { $0 == "\u{FEFF}" } })
+        where line.hasPrefix("EMBER_") {
             let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             let name = String(parts[0])
             let raw = parts.count == 2 ? String(parts[1]) : ""
