@@ -4,6 +4,7 @@
 // See "Large headers" in HTTPAdapter/DESIGN.md.
 
 internal import CMicrohttpd
+internal import Glibc
 
 /// The limits of a request's header, and the memory that follows from them.
 package enum HeaderLimits {
@@ -37,6 +38,10 @@ struct HeaderUsage {
     private let start: UnsafePointer<CChar>
     private var byteCount: Int
     private var fieldCount: Int
+    /// The cookies that libmicrohttpd has parsed. Version 1.0.10 parses every field `Cookie`, so
+    /// the placeholder does not stop it.
+    private let cookieCount: Int
+    private var cookieByteCount = 0
     /// The first field is not the client's; see `ember_mhd_unparsed_cookies_option`.
     private var hasPassedPlaceholder = false
 
@@ -45,6 +50,8 @@ struct HeaderUsage {
         self.start = start
         byteCount = ember_mhd_header_size(connection)
         fieldCount = Int(MHD_get_connection_values(connection, .GET_ARGUMENT_KIND, nil, nil))
+        // One record belongs to the placeholder.
+        cookieCount = max(0, Int(MHD_get_connection_values(connection, .COOKIE_KIND, nil, nil)) - 1)
         withUnsafeMutablePointer(to: &self) { usage in
             let note: MHD_KeyValueIteratorN = { context, _, name, nameSize, value, valueSize in
                 context!.assumingMemoryBound(to: HeaderUsage.self).pointee
@@ -57,11 +64,14 @@ struct HeaderUsage {
     }
 
     var isExcessive: Bool {
-        byteCount > HeaderLimits.byteLimit || fieldCount > HeaderLimits.fieldLimit
+        byteCount > HeaderLimits.byteLimit || fieldCount > HeaderLimits.fieldLimit || isNearCapacity
     }
 
-    /// Whether too little memory may be left to read a body.
-    var isNearCapacity: Bool { byteCount + 64 * fieldCount > HeaderLimits.connectionMemory / 8 * 7 }
+    /// Whether too little memory may be left for a body or a reply. Parsed cookies are copies.
+    var isNearCapacity: Bool {
+        let used = byteCount + cookieByteCount + 64 * (fieldCount + cookieCount)
+        return used > HeaderLimits.connectionMemory / 8 * 7
+    }
 
     /// Goes by the position of a field, because the reported size of the header leaves out trailer
     /// fields, and the copies that version 0.9.75 makes of folded lines.
@@ -75,6 +85,9 @@ struct HeaderUsage {
             return
         }
         fieldCount += 1
+        if cookieCount > 0, nameSize == 6, strncasecmp(name, "Cookie", 6) == 0 {
+            cookieByteCount += valueSize
+        }
         byteCount = max(byteCount, name + nameSize - start, value + valueSize - start)
     }
 }

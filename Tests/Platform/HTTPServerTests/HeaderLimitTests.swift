@@ -104,6 +104,21 @@ private func chunked(_ path: String, _ chunks: String, trailer: String = "") -> 
         }
     }
 
+    /// libmicrohttpd 1.0.10 parses cookies, and about 1,450 of these fill the connection's memory.
+    @Test func `no count of cookies has an effect without a reply`() async throws {
+        try await counter.serve { port in
+            for count in [180, 800] + Array(stride(from: 1_300, to: 1_500, by: 10)) {
+                let cookies = Array(repeating: "name=\(filler(9))", count: count)
+                let before = counter.changes
+                let client = try HTTPClient(port: port)
+                client.send(change("Cookie: \(cookies.joined(separator: "; "))\r\n"))
+                let status = try await client.reply().status
+                #expect(status == 200 || status == 431 && count > 800, "\(count)")
+                #expect(counter.changes - before == (status == 200 ? 1 : 0), "\(count)")
+            }
+        }
+    }
+
     /// libmicrohttpd 0.9.75 closes the connection by itself if a header leaves about 100 bytes.
     @Test func `a header that just fills the connection's memory has no effect`() async throws {
         try await counter.serve { port in
