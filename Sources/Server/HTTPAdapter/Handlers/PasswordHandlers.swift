@@ -77,7 +77,11 @@ extension ControlHandlers {
 
     /// It does not repeat the id, because somebody may have sent the password in its place.
     private var missingPassword: Problem {
-        missing("The user has no such password; GET /v1/users/{name}/passwords lists the IDs.")
+        missing(
+            """
+            The user has no password with this ID. List the user's passwords to get their IDs, \
+            which change when the cluster secret is rotated.
+            """)
     }
 }
 

@@ -66,7 +66,10 @@ struct PasswordCommand: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "(beta) Removes passwords, and closes the connections that use them.",
-            discussion: "The last password cannot be removed. To lock a user out, disable it.")
+            discussion: """
+                The last password cannot be removed. To lock a user out, disable it. The \
+                connections of the user 'default' stay open, as in Redis.
+                """)
 
         @Argument(help: "The user's name.") var name: String
         @Argument(help: "The ID of the password, as 'list' shows it.") var id: String?
@@ -95,6 +98,14 @@ struct PasswordCommand: ParsableCommand {
                     ? APIRequest("DELETE", path, query: ["keep": named])
                     : APIRequest("DELETE", "\(path)/\(named)"))
             removal.describe = { _, _ in ["remove \(what) from the user \(name)"] }
+            removal.amend = { plan in
+                guard name == "default", !plan.steps.isEmpty else { return }
+                plan.warnings.append(
+                    """
+                    the connections of the user 'default' stay open, whichever password they \
+                    used; to close them, run 'emberctl clients close --user default'
+                    """)
+            }
             try removal.revoke(
                 saying: "Removed \(what) from the user \(name).", with: options.client(), change,
                 output: options.output)
