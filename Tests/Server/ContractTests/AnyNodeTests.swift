@@ -54,7 +54,9 @@ private struct StubImports: KeyImports {
     /// A stream does not pass the bus. `BackupTests` has the redirection of keys.
     private static let streams = ["watchEvents", "getShardRDB"]
     /// Each request measures anew, and names the nodes that it has not reached.
-    private static let measurements = ["getHotKeys", "getLatency", "getSlowCommands", "getClients"]
+    private static let measurements = [
+        "getHotKeys", "getLatency", "getSlowCommands", "getClients", "listPasswords",
+    ]
     /// These are asked in the keyspace `databases`. In `slots` no node has any.
     private static let ofDatabases = ["listDatabases"]
     private let contract: Contract
