@@ -197,7 +197,10 @@ final class TrustList: @unchecked Sendable {
         try TLSError.check(
             gnutls_x509_trust_list_init(&handle, 0), "cannot allocate memory for trusted CAs")
         for file in files {
-            for certificate in file.certificates {
+            // Removals come last, because a bundle may also have a plain copy of such a CA.
+            let distrusted = file.certificates.filter { !$0.isTrusted(forClients: forClients) }
+            let trusted = file.certificates.filter { $0.isTrusted(forClients: forClients) }
+            for certificate in trusted + distrusted {
                 // A removed certificate is distrusted also in a chain that leads to another CA.
                 let code = certificate.text.withDatum {
                     certificate.isTrusted(forClients: forClients)

@@ -19,7 +19,11 @@ package struct CurlFiles: Sendable {
         if let caFile {
             let file = try PEMFile(fileOrPipe: caFile)
             _ = try Certificates(file)
-            self.caFile = Self.path(of: file.authorities(forClients: false), from: file)
+            let authorities = file.authorities(forClients: false)
+            guard !authorities.isEmpty else {
+                throw TLSError("the trust settings in \(caFile) allow no CA to verify servers")
+            }
+            self.caFile = Self.path(of: authorities, from: file)
         }
         guard let certificateFile else { return }
         let certificate = try PEMFile(fileOrPipe: certificateFile)

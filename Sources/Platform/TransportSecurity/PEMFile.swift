@@ -48,9 +48,14 @@ final class PEMFile {
     /// All certificates, as PEM.
     var chain: [UInt8] { certificates.flatMap(\.text) }
 
-    /// The certificates that may verify clients, or servers, as PEM.
+    /// The certificates that may verify clients, or servers, as PEM. A bundle may also have a plain
+    /// copy of a CA that it distrusts.
     func authorities(forClients: Bool) -> [UInt8] {
-        certificates.filter { $0.isTrusted(forClients: forClients) }.flatMap(\.text)
+        let unwrapped = { (text: [UInt8]) in text.filter { $0 > UInt8(ascii: " ") } }
+        let distrusted = Set(
+            certificates.filter { !$0.isTrusted(forClients: forClients) }.map { unwrapped($0.text) }
+        )
+        return certificates.filter { !distrusted.contains(unwrapped($0.text)) }.flatMap(\.text)
     }
 
     /// SHA-256 of the file.

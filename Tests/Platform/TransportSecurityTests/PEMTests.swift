@@ -82,6 +82,19 @@ import Testing
         #expect(try copy == (servers ? text(ca.file) : ""))
     }
 
+    @Test func `a plain copy does not restore the trust in a rejected CA`() throws {
+        let rejected = try text(openssl("x509 -in \(ca.file) -addreject serverAuth"))
+        let plain = try text(ca.file).replacing("\n", with: "\r\n")
+        for bundle in [rejected + plain, plain + rejected] {
+            let path = try save(bundle.utf8)
+            #expect(try !trusts(path, asClient: false))
+            let error = try #require(throws: TLSError.self) {
+                try CurlFiles(caFile: path, certificateFile: nil, keyFile: nil)
+            }
+            #expect(error.description.contains("the trust settings in \(path) allow no CA"))
+        }
+    }
+
     @Test func `libcurl gets a plain file itself, and follows a file that is replaced`() throws {
         #expect(CurlFiles.authorities(in: ca.file) == ca.file)
         let path = try openssl("x509 -in \(ca.file) -trustout")
