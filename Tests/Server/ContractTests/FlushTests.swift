@@ -11,7 +11,7 @@ import Testing
         try await RunningAPI.run { api in
             let subject = Exchanges.flushKeys(api.cluster)
             let finding = try await api.send(findings).json()["findings"]?[0]
-            let body = #"{"at": "2026-10-02T09:14:05.120Z", "on_conflict": "keep"}"#
+            let body = #"{"at":"2026-10-02T09:14:05.120Z","on_conflict":"keep"}"#
             #expect(finding?["requests"]?[0]?["body"]?.string == body)
             #expect(finding?["commands_kind"]?.string == "alternatives")
             let metric = "ember_unresolved_flush_timestamp_seconds"
