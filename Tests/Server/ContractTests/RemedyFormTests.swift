@@ -90,9 +90,13 @@ import Testing
                 let forms = RemedyForms(remedy) { _ in recorder.url }
                 guard let wanted = try wanted(by: forms)?.essence else { continue }
                 #expect(forms.request?.emberctl_command == forms.emberctl)
-                #expect(forms.emberctl.contains("--dry-run") == forms.command.contains("dry_run"))
-                let (requests, output) = try await recorder.run(filled(forms.emberctl))
+                let line = filled(forms.emberctl) + (wanted.method == "GET" ? "" : " --yes")
+                let (requests, output) = try await recorder.run(line)
                 let sent = try requests.map { withoutAdditions(try Sent($0).essence, to: remedy) }
+                let changes = requests.count {
+                    $0.method != "GET" && !$0.target.contains("dry_run")
+                }
+                #expect(changes == (isConfirmed(remedy, wanted) ? 1 : 0), "\(line): \(output)")
                 // emberctl looks names up before it acts, and begins a change with its dry run.
                 let relevant = sent.filter {
                     wanted.method == "GET" ? $0 == wanted || $0.method != "GET" : $0.method != "GET"
@@ -102,6 +106,13 @@ import Testing
                     "\(forms.emberctl): \(output) \(sent)")
             }
         }
+    }
+
+    /// Whether `emberctl` sends the change after its dry run.
+    private func isConfirmed(_ remedy: Remedy, _ request: Sent) -> Bool {
+        // It stops a bootstrap after the dry run, because the stub's cluster is formed.
+        if case .bootstrap = remedy { return false }
+        return request.method != "GET" && remedy != .testArchive
     }
 
     /// Removes what `emberctl` adds to a request without changing its meaning.
@@ -119,6 +130,9 @@ import Testing
         case .replicate(nil, _):
             // The API takes the address or the id of a node.
             sent.path.replace("\(StubCluster.nodeIDs[3])", with: Self.address)
+        case .rebalanceByMemory where sent.fields["steps"] != nil:
+            // The change has the steps of its dry run in place of the strategy.
+            sent.fields = ["strategy": .string("memory")]
         case .showRaft: sent.query["node_id"] = nil
         default: break
         }

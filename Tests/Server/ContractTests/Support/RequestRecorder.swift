@@ -3,8 +3,8 @@ import Glibc
 import Synchronization
 import TestKit
 
-/// A proxy in front of a ``RunningAPI`` that records what its clients send. It passes reads on, and
-/// refuses changes, so that one stub serves many commands.
+/// A proxy in front of a ``RunningAPI`` that records what its clients send. It passes reads on, has
+/// a plan for every dry run, and refuses changes, so that one stub serves many commands.
 final class RequestRecorder: Sendable {
     let port: UInt16
     private let listener: Int32
@@ -14,6 +14,11 @@ final class RequestRecorder: Sendable {
     private static let refusal = """
         {"type": "", "title": "", "status": 400, "detail": "recorded", "instance": "",
          "code": "unsupported", "retryable": false}
+        """
+
+    private static let plan = """
+        {"steps": [{"action": "recorded", "subject": "cluster:-", "slots": []}], "blockers": [],
+         "warnings": [], "based_on_revision": 1}
         """
 
     init(before api: RunningAPI) throws {
@@ -73,6 +78,8 @@ final class RequestRecorder: Sendable {
         if request.method == "GET" {
             guard let answer = try? Client.exchange(request, with: upstream) else { return }
             reply = answer
+        } else if request.target.contains("dry_run") {
+            reply = Reply(status: 200, body: Array(Self.plan.utf8))
         }
         // The stub's nodes do not exist. A client that turns to one of them must arrive here.
         let body = reply.text.replacing(/"http_port":\d+/, with: #""http_port":\#(port)"#)
