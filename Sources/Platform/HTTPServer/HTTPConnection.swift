@@ -29,6 +29,10 @@ final class HTTPConnection: Sendable {
     let isServed = Atomic<Bool>(false)
     /// The listener has shut it down, but libmicrohttpd has not closed it yet.
     let isCut = Atomic<Bool>(false)
+    /// It has sent a request, but none with a login.
+    let isAnonymous = Atomic<Bool>(false)
+    /// One of its requests had a login. Only the thread that serves the connection uses it.
+    nonisolated(unsafe) var hasLoggedIn = false
     /// Nil for a plain connection. Only the thread that serves the connection uses it.
     nonisolated(unsafe) var tls: TLSSession?
     private let phase = Atomic<UInt8>(Phase.waiting.rawValue)

@@ -81,12 +81,14 @@ final class HTTPExchange {
         let usage = HeaderUsage(connection, from: start)
         if usage.isExcessive {
             hasExcessiveHeader = true
+            noteLogin()
             guard case .length(...Self.discardLimit) = framing, !header.expectsContinue,
                 !usage.isNearCapacity
             else { return refuseHeader() }
             return .YES
         }
         let denial = admit()
+        noteLogin()
         refusal = denial ?? refusal(of: framing)
         if lacksCertificate { refusal = .certificateRequired }
         if isCrowdedOut { refusal = .tooManyConnections }
@@ -146,6 +148,15 @@ final class HTTPExchange {
         case .refused(let refusal): return refusal
         }
         return nil
+    }
+
+    private func noteLogin() {
+        guard let httpConnection, !httpConnection.hasLoggedIn else { return }
+        guard server.configuration.isLoggedIn(identity) else {
+            return server.listener.noteAnonymous(httpConnection)
+        }
+        httpConnection.hasLoggedIn = true
+        httpConnection.isAnonymous.store(false, ordering: .relaxed)
     }
 
     private var bodyLimit: Int {

@@ -205,9 +205,12 @@ final class HTTPListener: Sendable {
         }
     }
 
+    /// - Parameter sparesReaders: Whether a client gets time to read its reply.
     /// - Returns: Whether an idle connection was found and closed.
-    private func cutOldest(of connections: [HTTPConnection], at now: Instant) -> Bool {
-        let limit = Duration.seconds(configuration.requestTimeout)
+    private func cutOldest(
+        of connections: [HTTPConnection], at now: Instant, sparesReaders: Bool = true
+    ) -> Bool {
+        let limit = Duration.seconds(sparesReaders ? configuration.requestTimeout : 0)
         let idle = connections.lazy
             .filter { $0.isServed.load(ordering: .acquiring) && !$0.isCut.load(ordering: .relaxed) }
             .compactMap { connection in
@@ -239,6 +242,24 @@ final class HTTPListener: Sendable {
 
     func connection(on descriptor: Int32) -> HTTPConnection? {
         state.withLock { $0.connections[descriptor] }
+    }
+
+    /// Counts a connection as anonymous, and closes the oldest other one if there are too many.
+    func noteAnonymous(_ connection: HTTPConnection) {
+        guard !connection.isAnonymous.load(ordering: .relaxed) else { return }
+        state.withLock { state in
+            let others = state.connections.values.filter {
+                $0.isAnonymous.load(ordering: .relaxed) && !$0.isCut.load(ordering: .relaxed)
+            }
+            var count = others.count
+            while count >= configuration.anonymousConnectionLimit,
+                cutOldest(of: others, at: NodeClock.now(), sparesReaders: false)
+            {
+                count -= 1
+            }
+            state.cuts.idle += others.count - count
+            connection.isAnonymous.store(true, ordering: .relaxed)
+        }
     }
 
     /// Closes a connection, unless it has ended. Any thread may call this.

@@ -19,6 +19,12 @@ package struct HTTPServerConfiguration: Sendable {
     /// same proxy close each other's connections. Higher: one faulty client can use up all
     /// connections.
     package var connectionsPerAddressLimit = 512
+    /// The same limit for connections that have sent requests, but none with a login. A request
+    /// makes all of a connection's memory resident. Lower: probes reconnect more often. Higher:
+    /// clients without credentials can hold more memory.
+    package var anonymousConnectionLimit = 128
+    /// Whether a request with this identity has a login. The identity is nil after a refusal.
+    package var isLoggedIn: @Sendable ((any Sendable)?) -> Bool = { _ in true }
     /// Templates of the paths that are answered even when all connections are in use.
     package var vitalPaths: Set<String> = []
     /// Paths that are answered without the client certificate that TLS requires.

@@ -80,6 +80,7 @@ package final class ControlAPI: Sendable {
         ]
         configuration.anonymousPaths = configuration.vitalPaths.subtracting(["/metrics"])
         configuration.waitingShare = WaitingShare.of
+        configuration.isLoggedIn = { ($0 as? AdmittedClient)?.login?.principal.role != nil }
         let started = try MHDServer.start(configuration, serving: gate, observer: observer)
         metrics.add([{ [weak started] page in started?.write(to: &page) }])
         server.withLock { $0 = started }

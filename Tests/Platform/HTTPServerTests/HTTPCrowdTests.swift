@@ -78,6 +78,21 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `only clients without a login push each other out`(isLoggedIn: Bool) async throws {
+        let change = { (configuration: inout HTTPServerConfiguration) in
+            configuration.anonymousConnectionLimit = 2
+            configuration.isLoggedIn = { _ in isLoggedIn }
+        }
+        try await withServer(change) { server in
+            let clients = try (0..<3).map { _ in try HTTPClient(port: server.port) }
+            for client in clients { try await makeIdle(client, at: server) }
+            #expect(server.cuts.idle == (isLoggedIn ? 0 : 1))
+            if !isLoggedIn { #expect(try await clients[0].isClosed()) }
+            for client in clients[1...] { try await makeIdle(client, at: server) }
+        }
+    }
+
     @Test func `after a rush of clients that stay, probes and others are answered`() async throws {
         try await withServer({ $0.connectionLimit = 32 }) { server in
             let crowd = try (0..<400).map { _ in try HTTPClient(port: server.port) }
