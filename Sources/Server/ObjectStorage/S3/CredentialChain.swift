@@ -148,7 +148,8 @@ final class CredentialChain: Sendable {
         func secret(_ name: String) throws(ArchiveError) -> String? {
             try AWSEnvironment.secret(profile[name], from: "\(name) of the AWS profile")
         }
-        let (id, key) = (try secret("aws_access_key_id"), try secret("aws_secret_access_key"))
+        let id = try secret("aws_access_key_id")
+        let key = try secret("aws_secret_access_key")
         guard (id == nil) == (key == nil) else {
             throw .unavailable(
                 "the AWS profile needs both aws_access_key_id and aws_secret_access_key")
