@@ -86,16 +86,18 @@ import Testing
 
     @Test func `a record that fails counts only if it is part of the store`() throws {
         let disk = try primaryAfterRewrite().disk
-        func recover(refusing refused: StoreJournal.Kind) throws {
+        func recover(refusing isRefused: @escaping (Int, StoreJournal.Kind) -> Bool) throws {
+            var count = 0
             let sink = AppendOnlyLogSink(
                 take: { kind, _ throws(LinkEnd) in
-                    if kind == refused { throw .malformed("refused") }
+                    count += 1
+                    if isRefused(count, kind) { throw .malformed("refused") }
                 }, discard: {})
             _ = try AppendOnlyLog.recover(on: disk, into: sink)
         }
-        // Only the replaced segments have effects.
-        try recover(refusing: .effects)
-        #expect(throws: AppendOnlyLogError.self) { try recover(refusing: .copy) }
+        // The first record is in a replaced segment.
+        try recover { count, _ in count == 1 }
+        #expect(throws: AppendOnlyLogError.self) { try recover { _, kind in kind == .copy } }
     }
 
     @Test func `segments that a whole base has replaced leave nothing in the store`() throws {
