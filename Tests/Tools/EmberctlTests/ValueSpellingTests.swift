@@ -32,6 +32,12 @@ import Testing
         }
     }
 
+    @Test func `a plan shows the TTL without rounding it`() {
+        var request = KeyOperationRequestDocument(action: "expire")
+        request.ttl_ms = 1_500
+        #expect(request.summary.contains("at most 1s500ms "))
+    }
+
     @Test func `config set reads a value as the type of its setting`() throws {
         #expect(try ConfigCommand.value("2s", of: "lease_ms", like: .number(1)) == .number(2_000))
         #expect(try ConfigCommand.value("Off", of: "any", like: .flag(true)) == .flag(false))

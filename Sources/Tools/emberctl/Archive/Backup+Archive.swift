@@ -2,6 +2,7 @@
 
 import APIDocuments
 import ArgumentParser
+import EmberCluster
 
 extension Backup {
     struct List: ParsableCommand {
@@ -150,7 +151,7 @@ struct ScheduleCommand: ParsableCommand {
                 cron: cron, keep_count: keep,
                 keep_ms: keepFor.map { Int64($0.duration.milliseconds) })
             let older = keepFor.map {
-                ", and all backups from the last \(Format.duration($0.duration))"
+                ", and all backups from the last \(DurationText.string($0.duration))"
             }
             var put = Change(
                 inArchive: try APIRequest("PUT", ScheduleCommand.path(of: name), json: body),

@@ -1,5 +1,6 @@
 import APIDocuments
 import ArgumentParser
+import EmberCluster
 
 struct PauseCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -61,7 +62,7 @@ struct PauseCommand: ParsableCommand {
             let body = { PauseRequestDocument(reason: reason, expires_at: length.timeFromNow) }
             var start = Change(try APIRequest("PUT", scope.path, json: body()))
             start.describe = { _, _ in
-                ["pause \(scope.noun) for \(Format.duration(length.duration))"]
+                ["pause \(scope.noun) for \(DurationText.string(length.duration))"]
             }
             // The time counts from the answer to the question.
             start.bind = { request, _ in try request.setBody(body()) }

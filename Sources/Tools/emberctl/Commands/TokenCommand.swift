@@ -1,5 +1,6 @@
 import APIDocuments
 import ArgumentParser
+import EmberCluster
 import HostSystem
 
 struct TokenCommand: ParsableCommand {
@@ -64,7 +65,7 @@ struct TokenCommand: ParsableCommand {
                 name: name, user: user, role: role, expires_at: expiresIn?.timeFromNow)
             var creation = Change(try APIRequest("POST", "/v1/tokens", json: request))
             let limit = role.map { ", with the role \($0)" } ?? ""
-            let expiry = expiresIn.map { ", valid for \(Format.duration($0.duration))" } ?? ""
+            let expiry = expiresIn.map { ", valid for \(DurationText.string($0.duration))" } ?? ""
             var lines: [StyledText] = ["create the token \(name) for \(user)\(limit)\(expiry)"]
             if let secretFile, try LocalFile.checkReplaceable(secretFile) {
                 lines.append("replace the file \(secretFile)")

@@ -2,6 +2,7 @@
 
 import APIDocuments
 import ArgumentParser
+import EmberCluster
 
 /// The options of every command that starts a key operation.
 struct KeySelection: ParsableArguments {
@@ -177,7 +178,7 @@ extension KeyOperationRequestDocument {
         let scope = database.map { " of database \($0)" } ?? ""
         let keys = "the \(type.map { $0 + " " } ?? "")keys\(scope) that match '\(pattern ?? "*")'"
         guard let ttl_ms else { return "\(action) \(keys)" }
-        let time = Format.duration(.milliseconds(ttl_ms))
+        let time = DurationText.string(.milliseconds(ttl_ms))
         return switch condition.flatMap(Condition.init(rawValue:)) ?? .ifSooner {
         case .ifSooner: "set a TTL of at most \(time) on \(keys)"
         case .ifNone: "set a TTL of \(time) on \(keys), unless they already have a TTL"
