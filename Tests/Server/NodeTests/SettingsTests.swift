@@ -170,9 +170,9 @@ import Testing
         // An empty store takes more than this.
         let small = read(data + ["--max-memory", "1mb"]).problems
         #expect(small.count == 1 && small[0].contains("2097152"), "\(small)")
-        for text in ["1 gig", "1.5gb", "4ib"] {
+        for text in ["1 gig", "1.5gbit", "4ib"] {
             let wrong = read(data + ["--max-memory", text]).problems
-            #expect(wrong.count == 1 && wrong[0].contains("kb, mb or gb"), "\(wrong)")
+            #expect(wrong.count == 1 && wrong[0].contains("kb, mb, gb"), "\(wrong)")
         }
     }
 
