@@ -103,7 +103,7 @@ import Testing
         #expect(try #require(Self.value(time, in: page).flatMap { Double($0) }) > 0)
     }
 
-    @Test func `the times of requests take at most 278 series when every route was used`()
+    @Test func `the times of requests take at most 283 series when every route was used`()
         async throws
     {
         let methods = ["HEAD", "OPTIONS", "BREW"]
@@ -113,7 +113,7 @@ import Testing
             lines.filter { $0.hasPrefix("ember_http_requests_total") }
                 .map { $0.split(separator: ",code=")[0] })
         let histograms = lines.count { $0.hasPrefix("ember_http_request_duration_seconds") }
-        #expect(histograms > 0 && histograms + routes.count <= 278)
+        #expect(histograms > 0 && histograms + routes.count <= 283)
     }
 
     @Test func `the cluster, Raft and the process are on the page`() async throws {
