@@ -32,6 +32,8 @@ package struct TimeText {
 
     private var scanner: ValueScanner
     private var fields: [Field: Int] = [:]
+    /// Whether a `T` joins the date and the time.
+    private var isISO = false
 
     /// Milliseconds since 1970. Smaller digits are cut off, and a leap second is refused.
     package static func milliseconds(_ text: some StringProtocol) throws(ValueError) -> Int64 {
@@ -98,7 +100,7 @@ package struct TimeText {
             guard scanner.take(oneOf: "-/") else { throw Self.malformed }
             try set(field, scanner.digits())
         }
-        if scanner.hasDigit(after: "Tt") { _ = scanner.take(oneOf: "Tt") }
+        if scanner.hasDigit(after: "Tt") { isISO = scanner.take(oneOf: "Tt") }
     }
 
     /// Reads the rest of `20270109T140000`.
@@ -116,6 +118,10 @@ package struct TimeText {
     private mutating func readClock(hour: String) throws(ValueError) {
         try set(.hour, hour, widths: [1, 2])
         try set(.minute, scanner.digits())
+        // `date -Iminutes` prints `T09:00-10:00`, but people mean a range by `09:00-10:00`.
+        guard isISO || !scanner.hasDigit(after: "-") else {
+            throw ValueError("this could be a range; write one time, with a space before its zone")
+        }
         guard scanner.take(oneOf: ":") else { return }
         try set(.second, scanner.digits())
         try readFraction()
