@@ -6,7 +6,10 @@ import { el } from "./dom.js";
 const MS = 1_000_000n;
 const SECOND = 1_000n * MS;
 const DAY = 86_400n * SECOND;
-/** The names of each unit, and its length in nanoseconds. */
+/**
+ * The names of each unit, and its length in nanoseconds.
+ * @type {[RegExp, bigint][]}
+ */
 const UNITS = [
   [/^(w|wks?|weeks?)$/i, 7n * DAY],
   [/^(d|days?)$/i, DAY],
@@ -24,7 +27,10 @@ const ADVICE =
   "Write a number with one of the units ms, s, m, h, d or w, or several, largest first. " +
   "Use a point for decimals, m for minutes, and days for months or years.";
 
-/** The whole milliseconds of a text such as `90s`, `1h 30min` or `PT15M`; null if it is refused. */
+/**
+ * The whole milliseconds of a text such as `90s`, `1h 30min` or `PT15M`; null if it is refused.
+ * @param {string} typed
+ */
 export function parseDuration(typed) {
   if (typed.length > 128) return null;
   const text = typed
@@ -48,17 +54,24 @@ export function parseDuration(typed) {
   return (isZero || sum >= MS) && sum <= 100_000n * DAY ? Number(sum / MS) : null;
 }
 
-/** `604800000` becomes `7d`, in the largest unit that divides it. */
+/**
+ * `604800000` becomes `7d`, in the largest unit that divides it.
+ * @param {number} ms
+ */
 export function durationText(ms) {
-  const units = Object.entries({ d: 864e5, h: 36e5, m: 6e4, s: 1e3, ms: 1 });
-  const [name, size] = units.find(([, size]) => ms % size === 0);
+  const units = Object.entries({ d: 864e5, h: 36e5, m: 6e4, s: 1e3 });
+  const [name, size] = units.find(([, size]) => ms % size === 0) ?? ["ms", 1];
   return `${ms / size}${name}`;
 }
 
-/** An input that keeps its form invalid while its text is not a duration. */
+/**
+ * An input that keeps its form invalid while its text is not a duration.
+ * @param {object} properties
+ */
 export const durationInput = (properties) =>
   el("input", {
     autocomplete: "off",
+    /** @param {{target: HTMLInputElement}} event */
     oninput: ({ target }) =>
       target.setCustomValidity(target.value && parseDuration(target.value) === null ? ADVICE : ""),
     ...properties,
