@@ -26,6 +26,7 @@ struct SpecTests {
         ("shards", "3", "null", "shards from 3 to any"),
         ("preferred_zones", "a", "", "preferred-zones from a to none"),
         ("repair_wait_ms", "3600000", "7200000", "repair-wait from 1h to 2h"),
+        ("hold_ms", "86400000", "88200000", "hold from 1d to 1d30m"),
         ("balance.measure", "cpu", "memory", "balance-by from cpu to memory"),
         ("balance.threshold_percent", "10", "20", "balance-threshold from 10% to 20%"),
         ("modes.shape", "off", "auto", "shape from off to auto"),

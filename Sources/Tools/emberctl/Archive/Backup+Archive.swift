@@ -111,7 +111,8 @@ struct ScheduleCommand: ParsableCommand {
             for schedule in schedules {
                 table.add(plain: [
                     schedule.name, schedule.cron, Format.count(schedule.keep_count),
-                    schedule.keep_ms > 0 ? Format.duration(.milliseconds(schedule.keep_ms)) : "-",
+                    schedule.keep_ms > 0
+                        ? DurationText.string(.milliseconds(schedule.keep_ms)) : "-",
                     schedule.next_at ?? "-",
                 ])
             }

@@ -1,6 +1,7 @@
 // A spec, its plan and its steps, for people.
 
 import APIDocuments
+import EmberCluster
 
 extension SpecDocument {
     /// Whether the autopilot keeps the counts, and refuses requests against them.
@@ -9,7 +10,7 @@ extension SpecDocument {
     /// By the names of their options. A field that is left to its default has no value.
     var fields: [(name: String, value: String?)] {
         func time(_ milliseconds: Int64?) -> String? {
-            milliseconds.map { Format.duration(.milliseconds($0)) }
+            milliseconds.map { DurationText.string(.milliseconds($0)) }
         }
         let zones = preferred_zones.map { $0.isEmpty ? "none" : $0.joined(separator: ",") }
         return [
@@ -44,7 +45,7 @@ extension FieldChangeDocument {
 
     private func shown(_ value: String) -> String {
         if name.hasSuffix("_ms"), let time = Int64(value) {
-            return Format.duration(.milliseconds(time))
+            return DurationText.string(.milliseconds(time))
         }
         if name.hasSuffix("_percent") { return "\(value)%" }
         if name == "shards", value == "null" { return "any" }
