@@ -61,10 +61,13 @@ package enum SecretText {
     /// other programs share it, so a single word is the secret even if it begins with `#`.
     package static func value(_ text: String, of kind: Kind) throws(SecretFault) -> String {
         let lines = TextFile.lines(of: text)
-        guard lines.count == 1, lines[0].hasPrefix("#"),
-            !lines[0].unicodeScalars.contains(where: { $0.isInvisible || $0 == "\u{FFFD}" })
-        else { return try single(in: text, of: kind) }
-        return String(lines[0])
+        guard lines.count == 1 else { return try single(in: text, of: kind) }
+        let isWord = !lines[0].unicodeScalars.contains { $0.isInvisible || $0 == "\u{FFFD}" }
+        if isWord, lines[0].hasPrefix("#") { return String(lines[0]) }
+        do { return try single(in: text, of: kind) } catch {
+            // "Line 1" would be taken for a line of the file that has the setting.
+            throw SecretFault(cause: error.cause, line: nil, kind: kind)
+        }
     }
 
     /// Nil for a line that is blank or a comment.

@@ -191,7 +191,7 @@ import Testing
     @Test(arguments: [
         (["AWS_EC2_METADATA_DISABLED": "true"], "set AWS_ACCESS_KEY_ID"),
         (["AWS_ACCESS_KEY_ID": "id"], "requires AWS_SECRET_ACCESS_KEY"),
-        (["AWS_ACCESS_KEY_ID": "\"id\""], "AWS_ACCESS_KEY_ID: line 1 is in quotes"),
+        (["AWS_ACCESS_KEY_ID": "\"id\""], "AWS_ACCESS_KEY_ID: it is in quotes"),
         (["AWS_PROFILE": "lost"], "profile 'lost' not found"),
         (["AWS_DEFAULT_PROFILE": "lost"], "check AWS_DEFAULT_PROFILE"),
         (["AWS_CONFIG_FILE": "$HOME/config"], "AWS_CONFIG_FILE must be a path without variables"),
