@@ -1,4 +1,4 @@
-import EmberCluster
+import HostSystem
 
 /// A line of the configuration file: `name = value` or `name value`. `#` begins a comment. A value
 /// may have quotes. It needs them if it contains a space or a `#`.
@@ -45,21 +45,13 @@ struct ConfigurationLine {
         // A value in quotes may contain anything.
         let outside = isQuoted ? rest.dropFirst().drop { $0 != rest.first } : rest
         let scalars = (name + outside.prefix { $0 != "#" }).unicodeScalars
-        guard let stray = scalars.first(where: Self.isInvisible) else { return nil }
-        let digits = String(stray.value, radix: 16, uppercase: true)
-        let code = String(repeating: "0", count: max(0, 4 - digits.count)) + digits
-        return "contains the invisible character U+\(code); type the line again"
+        let stray = scalars.first { $0.isInvisible && !Self.isBlank(Character($0)) }
+        return stray.map { "contains the invisible character \($0.codePoint); type the line again" }
     }
 
     private var isQuoted: Bool { rest.first == "\"" || rest.first == "'" }
 
     private static func isBlank(_ character: Character) -> Bool {
         character == " " || character == "\t"
-    }
-
-    private static func isInvisible(_ scalar: Unicode.Scalar) -> Bool {
-        guard scalar != " ", scalar != "\t" else { return false }
-        return scalar.isUnsafeToPrint || scalar.properties.isWhitespace
-            || scalar.properties.generalCategory == .format
     }
 }
