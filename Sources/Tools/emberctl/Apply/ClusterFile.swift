@@ -12,8 +12,9 @@ struct ClusterFile {
     /// The files and variables that a value was read from. A plan names them, because a file from
     /// somebody else could send any of them to the cluster.
     private(set) var sources: [FileValue.Path: [String]] = [:]
-    /// The passwords of a user as emberctl 0.8.0 reads them, where that gives other ones.
-    private(set) var formerPasswords: [FileValue.Path: FileValue] = [:]
+    /// The lists of passwords that emberctl 0.8.0 may have stored for a user, where it reads one of
+    /// them differently: all of them, or all but one that a rotation has added since.
+    private(set) var formerPasswords: [FileValue.Path: [FileValue]] = [:]
     private let path: String
     private var lines: [FileValue.Path: Int] = [:]
 
@@ -96,8 +97,10 @@ struct ClusterFile {
             try password(from: source, at: user + ["passwords", "\(index)"], variables)
         }
         root[user + ["passwords"]] = .list(passwords.map { .text($0.current) })
-        if passwords.contains(where: { $0.former != $0.current }) {
-            formerPasswords[user] = .list(passwords.map { .text($0.former) })
+        for added in 0...min(passwords.count, User.passwordLimit) {
+            let stored = passwords.indices.filter { $0 != added }.map { passwords[$0] }
+            guard stored.contains(where: { $0.former != $0.current }) else { continue }
+            formerPasswords[user, default: []].append(.list(stored.map { .text($0.former) }))
         }
         self.sources[user + ["passwords"]] = sources.map(Self.name(ofSource:))
         // Passwords end `nopass`, as in Redis.

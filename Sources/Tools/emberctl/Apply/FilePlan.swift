@@ -35,7 +35,10 @@ struct FilePlan {
             } catch let error as CommandError {
                 throw file.locating(error, at: change.path)
             }
-            if cluster.tags[change.path] != nil { try keepStoredPasswords(of: change, in: file) }
+            guard cluster.tags[change.path] != nil else { continue }
+            for former in file.formerPasswords[change.path] ?? [] {
+                try keep(former, of: change, in: file)
+            }
         }
     }
 
@@ -76,9 +79,8 @@ struct FilePlan {
     }
 
     /// An application that gets the same variable as `apply` logs in with its line end too. So a
-    /// file that has not changed must not replace the passwords that 0.8.0 has stored from it.
-    private func keepStoredPasswords(of change: ResourceChange, in file: ClusterFile) throws {
-        guard let former = file.formerPasswords[change.path] else { return }
+    /// source that has not changed must not replace the password that 0.8.0 has stored from it.
+    private func keep(_ former: FileValue, of change: ResourceChange, in file: ClusterFile) throws {
         let probe = ResourceChange(
             path: change.path, title: change.title, method: "PATCH",
             fields: [ResourceChange.Field(path: ["passwords"], new: former)])
