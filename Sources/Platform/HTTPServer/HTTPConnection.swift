@@ -29,8 +29,10 @@ final class HTTPConnection: Sendable {
     let isServed = Atomic<Bool>(false)
     /// The listener has shut it down, but libmicrohttpd has not closed it yet.
     let isCut = Atomic<Bool>(false)
-    /// It has sent a request, but none with a login.
+    /// It has sent a request, but none with a login, and may stay open.
     let isAnonymous = Atomic<Bool>(false)
+    /// It has no login and no place among the anonymous connections, so it ends with its reply.
+    let isLeaving = Atomic<Bool>(false)
     /// One of its requests had a login. Only the thread that serves the connection uses it.
     nonisolated(unsafe) var hasLoggedIn = false
     /// Nil for a plain connection. Only the thread that serves the connection uses it.
@@ -69,6 +71,7 @@ final class HTTPConnection: Sendable {
     func replied() {
         idleSince.store(NodeClock.now().nanoseconds, ordering: .relaxed)
         begunAt.store(0, ordering: .relaxed)
+        isLeaving.store(false, ordering: .relaxed)
         phase.store(Phase.waiting.rawValue, ordering: .relaxed)
     }
 

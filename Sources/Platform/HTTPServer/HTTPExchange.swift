@@ -347,7 +347,9 @@ final class HTTPExchange {
         guard let reply = MHDReply.make(response, stream) else { return .NO }
         defer { MHD_destroy_response(reply) }
         MHDReply.add("X-Request-Id", requestID.description, to: reply)
-        if server.isDraining.load(ordering: .relaxed) || httpConnection?.isSurplus == true {
+        if server.isDraining.load(ordering: .relaxed) || httpConnection?.isSurplus == true
+            || httpConnection?.isLeaving.load(ordering: .relaxed) == true
+        {
             MHDReply.add("Connection", "close", to: reply)
         }
         status = response.status

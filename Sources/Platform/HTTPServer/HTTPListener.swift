@@ -244,21 +244,27 @@ final class HTTPListener: Sendable {
         state.withLock { $0.connections[descriptor] }
     }
 
-    /// Counts a connection as anonymous, and closes the oldest other one if there are too many.
+    /// Lets a connection without a login stay open if there is room, or else marks it as leaving.
+    /// If too many of those wait for their clients, the oldest is closed.
     func noteAnonymous(_ connection: HTTPConnection) {
         guard !connection.isAnonymous.load(ordering: .relaxed) else { return }
+        let limit = configuration.anonymousConnectionLimit
         state.withLock { state in
-            let others = state.connections.values.filter {
-                $0.isAnonymous.load(ordering: .relaxed) && !$0.isCut.load(ordering: .relaxed)
+            let open = state.connections.values.filter { !$0.isCut.load(ordering: .relaxed) }
+            if open.count(where: { $0.isAnonymous.load(ordering: .relaxed) }) < limit {
+                connection.isAnonymous.store(true, ordering: .relaxed)
+                return
             }
-            var count = others.count
-            while count >= configuration.anonymousConnectionLimit,
-                cutOldest(of: others, at: NodeClock.now(), sparesReaders: false)
-            {
+            let now = NodeClock.now()
+            let stalled = open.filter {
+                $0.isLeaving.load(ordering: .relaxed) && $0.idleSince(at: now, limit: .zero) != nil
+            }
+            var count = stalled.count
+            while count >= limit, cutOldest(of: stalled, at: now, sparesReaders: false) {
                 count -= 1
             }
-            state.cuts.idle += others.count - count
-            connection.isAnonymous.store(true, ordering: .relaxed)
+            state.cuts.idle += stalled.count - count
+            connection.isLeaving.store(true, ordering: .relaxed)
         }
     }
 

@@ -19,10 +19,10 @@ package struct HTTPServerConfiguration: Sendable {
     /// same proxy close each other's connections. Higher: one faulty client can use up all
     /// connections.
     package var connectionsPerAddressLimit = 512
-    /// The same limit for connections that have sent requests, but none with a login. A request
-    /// makes all of a connection's memory resident. Lower: probes reconnect more often. Higher:
-    /// clients without credentials can hold more memory.
-    package var anonymousConnectionLimit = 128
+    /// Connections without a login that stay open after a reply. As many again may be slow to send
+    /// their body or read their reply. A request makes all of a connection's memory resident.
+    /// Lower: probes reconnect more often. Higher: clients without credentials hold more memory.
+    package var anonymousConnectionLimit = 64
     /// Whether a request with this identity has a login. The identity is nil after a refusal.
     package var isLoggedIn: @Sendable ((any Sendable)?) -> Bool = { _ in true }
     /// Templates of the paths that are answered even when all connections are in use.

@@ -79,17 +79,41 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `only clients without a login push each other out`(isLoggedIn: Bool) async throws {
+    func `further clients without a login are told to close`(isLoggedIn: Bool) async throws {
         let change = { (configuration: inout HTTPServerConfiguration) in
             configuration.anonymousConnectionLimit = 2
             configuration.isLoggedIn = { _ in isLoggedIn }
         }
         try await withServer(change) { server in
-            let clients = try (0..<3).map { _ in try HTTPClient(port: server.port) }
-            for client in clients { try await makeIdle(client, at: server) }
-            #expect(server.cuts.idle == (isLoggedIn ? 0 : 1))
-            if !isLoggedIn { #expect(try await clients[0].isClosed()) }
-            for client in clients[1...] { try await makeIdle(client, at: server) }
+            let kept = try (0..<2).map { _ in try HTTPClient(port: server.port) }
+            for client in kept { try await makeIdle(client, at: server) }
+            for _ in 0..<5 {
+                let client = try HTTPClient(port: server.port)
+                let reply = try await client.get("/v1/ready")
+                #expect(reply.status == 200)
+                #expect((reply.fields["connection"] == "close") == !isLoggedIn)
+                if !isLoggedIn { #expect(try await client.isClosed()) }
+            }
+            for client in kept { try await makeIdle(client, at: server) }
+            #expect(server.cuts.idle == 0)
+        }
+    }
+
+    @Test func `clients without a login that do not read push each other out`() async throws {
+        try await withServer({
+            $0.anonymousConnectionLimit = 1
+            $0.isLoggedIn = { _ in false }
+        }) { server in
+            let kept = try HTTPClient(port: server.port)
+            try await makeIdle(kept, at: server)
+            let lazy = try (0..<3).map { _ in try HTTPClient(port: server.port) }
+            for client in lazy {
+                client.send(HTTPClient.request("GET", "/v1/long"))
+                #expect(try await client.reply(isHead: true).status == 200)
+            }
+            #expect(server.cuts.idle == 2)
+            #expect(try await kept.get("/v1/ready").status == 200)
+            withExtendedLifetime(lazy) {}
         }
     }
 
