@@ -30,6 +30,21 @@ import Testing
         #expect(blocker.hint == nil)
     }
 
+    @Test func `a plan says when the node has not counted the connections`() {
+        func warnings(steps count: Int, _ closed: ClosedConnectionsDocument?) -> [String] {
+            let step = DryRunStepDocument(action: "delete_user", subject: "user:app", slots: [])
+            var plan = DryRunDocument(
+                steps: Array(repeating: step, count: count), blockers: [], warnings: [],
+                based_on_revision: 1, closed_connections: closed)
+            plan.warnIfUncounted()
+            return plan.warnings
+        }
+        let none = ClosedConnectionsDocument(connection_count: 0, unreported_node_ids: [])
+        #expect(warnings(steps: 1, nil).first?.contains("does not count the connections") == true)
+        #expect(warnings(steps: 1, none).isEmpty)
+        #expect(warnings(steps: 0, nil).isEmpty)
+    }
+
     @Test func `a value cannot send escapes or forge a line`() {
         let hostile = "a\u{1B}[2J\r\n\u{9B}\u{202E}é"
         let text: StyledText = "zone \(hostile, .red)\n"

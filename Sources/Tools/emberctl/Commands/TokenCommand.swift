@@ -115,6 +115,7 @@ struct TokenCommand: ParsableCommand {
         func run() throws {
             var deletion = Change(APIRequest("DELETE", "/v1/tokens/" + APIRequest.escape(name)))
             deletion.describe = { _, _ in ["revoke the token \(name)"] }
+            deletion.amend = { $0.warnIfUncounted() }
             try deletion.revoke(
                 saying: "Revoked the token \(name).", with: options.client(), change,
                 output: options.output)

@@ -97,6 +97,7 @@ struct UserCommand: ParsableCommand {
             }
             var update = Change(try APIRequest("PATCH", UserCommand.path(name), json: document))
             update.describe = { _, _ in ["change the user \(name)"] + document.lines }
+            update.amend = { $0.warnIfUncounted() }
             let reply = try update.apply(with: options.client(), change, output: options.output)
             try UserCommand.report(reply, "Changed the user \(name).", options.output)
         }
@@ -118,6 +119,7 @@ struct UserCommand: ParsableCommand {
             deletion.describe = { _, _ in
                 ["delete the user \(name)"] + tokens.map { "revoke its token \($0.name)" }
             }
+            deletion.amend = { $0.warnIfUncounted() }
             try deletion.revoke(
                 saying: "Deleted the user \(name).", with: client, change, output: options.output)
         }
@@ -229,6 +231,15 @@ func warnOfPendingNodes(_ ids: [String], _ note: String? = nil) {
         """)
     let usual = "These nodes accept the old credentials until they reconnect to the cluster."
     Terminal.note("  \(note ?? usual)")
+}
+
+extension DryRunDocument {
+    /// For a change of a user or token, whose plan would otherwise seem to close no connection.
+    mutating func warnIfUncounted() {
+        guard closed_connections == nil, !steps.isEmpty, blockers.isEmpty else { return }
+        warnings.append(
+            "the node runs an older version, which does not count the connections that would close")
+    }
 }
 
 extension UserDocument {
