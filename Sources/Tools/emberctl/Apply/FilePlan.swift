@@ -64,8 +64,9 @@ struct FilePlan {
             guard !change.fields.isEmpty else { return }
         }
         var request = try self.request(for: change)
-        let plan = try client.dryRun(request)
+        var plan = try client.dryRun(request)
         guard plan.changesResource else { return }
+        if change.path[0] == "users", tag != nil { plan.warnIfUncounted() }
         // A resource that does not exist has the revision 0. A schedule has none of its own.
         if change.path[0] != "backup_schedules" { request.headers["If-Match"] = tag ?? "\"0\"" }
         let consequences = plan.steps.filter { $0.goal != nil }
