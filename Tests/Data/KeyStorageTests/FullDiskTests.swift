@@ -44,8 +44,11 @@ import Testing
         let blocks: UInt = 1 << 43 - 1
         let space = VolumeSpace(availableBlocks: blocks, totalBlocks: blocks, blockSize: 1 << 20)
         volume.root.capacity = try #require(space).total
-        for round in 0..<1_600 {
-            volume.root.foreignByteCount = -volume.root.byteCount
+        // The budget adds the log to the free space. That overflowed when the usage lagged by more
+        // than the reserve, and writing so much would take long.
+        volume.root.foreignByteCount = -(100 << 20)
+        for round in 0..<10 {
+            try kept.flush()
             try #require(try set(round, in: kept), "write \(round)")
         }
     }

@@ -110,6 +110,8 @@ import Testing
         #expect(before.discardCount == 1)
         #expect(after.discardCount == 0)
         #expect(before.payload == after.payload)
+        // The second pass counts too.
+        #expect(before.reported == before.announced)
     }
 
     @Test func `records that were never flushed count again when they are written anew`() throws {
