@@ -16,10 +16,12 @@ struct MessageTests {
     @Test(arguments: 0..<4 as Range<UInt64>)
     func `every truncation is refused, and so is a byte too many`(seed: UInt64) {
         // These leave out their last fields if those have their defaults. Question 7 may end with a
-        // restore, whose earlier layout is a byte shorter. Answer 7 may end with names of keys.
+        // restore, whose earlier layout is a byte shorter. Answer 0 may end with the progress of a
+        // load, and answer 7 with names of keys.
         let open = [
             "bus reply settled", "cluster node", "bus request preview", "question 7",
-            "bus request formation", "bus reply formation", "bus reply report", "answer 7",
+            "bus request formation", "bus reply formation", "bus reply report", "answer 0",
+            "answer 7",
         ]
         for specimen in specimens(seed: seed) {
             let isOpen = open.contains(specimen.name)
