@@ -61,6 +61,8 @@ package final class NodeRuntime: ControlPlane {
     package let busCounters = BusCounters()
     package let diskMetrics = DiskMetrics()
     package let nodeID: NodeID
+    /// The cluster that the data directory named at the start. A join changes the node's cluster.
+    package var clusterAtStart: ClusterID { stored.identity.cluster }
     private let stored: StoredIdentity
     private let recovered: RecoveredLog<ClusterCommand>
     private let nodeLog: NodeLog

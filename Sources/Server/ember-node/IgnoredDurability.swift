@@ -26,18 +26,19 @@ func warnOfIgnoredDurability(
 /// Warns if this node is alone, has `sync` in its options, and later joins an `async` cluster. That
 /// is right for a cache that grows, so the join is not refused. But `CLUSTER MEET` also makes a new
 /// cluster `async` if the node that the others join has that option by mistake.
+///
+/// - Parameter first: The node's cluster at its start. A join may end before this function begins.
 func warnOfJoinedAsyncCluster(
-    in settings: EngineSettings, of service: ClusterService, _ log: Logger
+    after first: ClusterID, in settings: EngineSettings, of service: ClusterService, _ log: Logger
 ) async {
-    let first = service.view.state
-    guard settings.durability == .sync, first.nodes.count <= 1 else { return }
+    guard settings.durability == .sync else { return }
     var view = service.view
     // A node that has just joined has the cluster's settings only when its log names it.
     while view.state.nodes.count <= 1 || view.state.nodes[view.selfID] == nil {
         guard (try? await Task.sleep(for: .seconds(2))) != nil else { return }
         view = service.view
     }
-    guard view.state.id != first.id, view.state.settings.durability == .async else { return }
+    guard view.state.id != first, view.state.settings.durability == .async else { return }
     log.warning(
         """
         this node has joined a cluster with async durability, so a failure can lose acknowledged \

@@ -86,7 +86,7 @@ struct Node {
 
         let tokenWatch = Task { try? await tokens.watch() }
         defer { tokenWatch.cancel() }
-        let work = startLoops(of: service)
+        let work = startLoops(of: service, in: runtime.clusterAtStart)
         let audit = Task { await AuditFlusher(service).run() }
         defer { audit.cancel() }
         await waitForShutdown(of: service, reloading: runtime, certificates)
@@ -118,7 +118,8 @@ struct Node {
     }
 
     /// The service's own work, which ends before the node hands over.
-    private func startLoops(of service: ClusterService) -> [Task<Void, Never>] {
+    private func startLoops(of service: ClusterService, in first: ClusterID) -> [Task<Void, Never>]
+    {
         [
             Task { await UploadStarter(service).run() }, Task { await Autopilot(service).run() },
             Task { await MaintenanceGranter(service).run() }, Task { await service.runArchive() },
@@ -128,7 +129,7 @@ struct Node {
                 await warnOfIgnoredDurability(in: engine, of: service, log)
             },
             Task { [log, engine = settings.engine] in
-                await warnOfJoinedAsyncCluster(in: engine, of: service, log)
+                await warnOfJoinedAsyncCluster(after: first, in: engine, of: service, log)
             },
             Task { [log] in await KeyOriginReporter(service).run { Self.warn(of: $0, log) } },
             Task { [log] in await Self.reportUncleanRestart(to: service, log) },
