@@ -33,7 +33,7 @@ extension SecretHash {
     }
 
     private static func sha256(_ bytes: UnsafeBufferPointer<UInt8>) -> SecretHash {
-        var words = SIMD4<UInt64>()
+        var words = SecretHash.Words()
         withUnsafeMutableBytes(of: &words) { digest in
             let output = digest.baseAddress!.assumingMemoryBound(to: UInt8.self)
             _ = crypto_hash_sha256(output, bytes.baseAddress, UInt64(bytes.count))

@@ -25,7 +25,9 @@ extension Draw {
     }
 
     mutating func secretHash() -> SecretHash {
-        SecretHash(words: .random(in: .min ... .max, using: &generator))
+        var words = SecretHash.Words()
+        for index in words.indices { words[index] = .random(in: .min ... .max, using: &generator) }
+        return SecretHash(words: words)
     }
 
     mutating func user() -> User {

@@ -21,7 +21,7 @@ extension SecretHash: WireCodable {
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        var words = SIMD4<UInt64>()
+        var words = Words()
         for position in words.indices { words[position] = try reader.uint64("hash") }
         self.init(words: words)
     }

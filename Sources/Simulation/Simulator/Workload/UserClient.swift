@@ -51,7 +51,7 @@ private struct UserClient: ServiceClient {
         let acting = service.acting(
             for: Caller(principal: admin, address: "10.0.0.\(number):1", action: request))
         let user = random.pick(AccessChecker.users)
-        let hash = SecretHash(words: [UInt64(number), UInt64(requestCount), 0, 0])
+        let hash = SecretHash(words: .init(UInt64(number), UInt64(requestCount), 0, 0))
         switch random.below(12) {
         case 0..<3:
             try await acting.changeUser(named: user) { user in
