@@ -17,6 +17,12 @@ import Testing
         #expect(CallRules.uncommittedChanges(in: [file]).map(\.line) == [2])
     }
 
+    @Test func `a vector of more than 16 bytes is found`() {
+        let text = "var a: SIMD2<UInt64>\nvar b: SIMD4<UInt64>\nvar c: SIMD16<UInt8>\n"
+        let file = SourceFile(path: "Sources/EmberCluster/A.swift", text: text)
+        #expect(CallRules.wideVectors(file).map(\.line) == [2])
+    }
+
     @Test func `the service layer may lock, but has no dice of its own`() {
         let text = "let lock = Mutex(0)\nvar dice = SystemRandomNumberGenerator()\n"
         let file = SourceFile(path: "Sources/Node/ClusterService/A.swift", text: text)

@@ -81,6 +81,23 @@ enum CallRules {
         }
     }
 
+    /// The compiler lays out the frame of an async function wrongly around a vector of more than 16
+    /// bytes, and the function then writes beyond its frame.
+    static func wideVectors(_ file: SourceFile) -> [Finding] {
+        guard file.sourceTarget != nil, file.isSwift else { return [] }
+        let elements = [8, 16, 32, 64].flatMap { [("Int\($0)", $0), ("UInt\($0)", $0)] }
+        let others = [("Int", 64), ("UInt", 64), ("Double", 64), ("Float", 32)]
+        let wide = [3, 4, 8, 16, 32, 64].flatMap { count in
+            (elements + others).filter { count * $0.1 > 128 }.map { "SIMD\(count)<\($0.0)>" }
+        }
+        guard !Search.all(Array("SIMD".utf8), in: file.code).isEmpty else { return [] }
+        return wide.flatMap { file.code(has: $0) }.sorted().map {
+            file.finding(
+                at: $0, "a wide vector can overflow the frame of an async function",
+                "use vectors of at most 16 bytes")
+        }
+    }
+
     static func forcedCasts(_ file: SourceFile) -> [Finding] {
         guard file.sourceTarget != nil, file.isSwift else { return [] }
         return ["try!", "as!"].flatMap { word in

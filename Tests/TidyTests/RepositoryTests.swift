@@ -104,6 +104,10 @@ import Testing
         expectNone(of: ReaderRules.ownReaders)
     }
 
+    @Test func `no vector has more than 16 bytes`() {
+        expectNone(of: CallRules.wideVectors)
+    }
+
     @Test func `nothing is forced in Sources`() {
         expectNone(of: CallRules.forcedCasts)
     }
