@@ -19,6 +19,8 @@ class Browser:
         self.process = subprocess.Popen(
             ["sh", "-c", 'exec "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1', "sh", "chromium",
              "--headless", "--no-sandbox", "--disable-gpu", "--no-proxy-server",
+             # Chromium would ignore a test that opens more than 200 pages in ten seconds.
+             "--disable-ipc-flooding-protection",
              "--hide-scrollbars", "--remote-debugging-pipe", f"--user-data-dir={profile}"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         self.buffer = b""
