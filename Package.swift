@@ -73,12 +73,20 @@ enum Layer: String {
             exclude: documents(in: path(name)), swiftSettings: strict + settings)
     }
 
+    /// Every test target can import `EmberCluster` and `TestKit`.
     func tests(
         _ name: String, _ dependencies: [Target.Dependency], exclude: [String] = []
     ) -> Target {
         .testTarget(
-            name: name, dependencies: dependencies + ["TestKit"], path: "Tests/\(rawValue)/\(name)",
-            exclude: exclude, swiftSettings: strict)
+            name: name, dependencies: ["EmberCluster"] + dependencies + ["TestKit"],
+            path: "Tests/\(rawValue)/\(name)", exclude: exclude, swiftSettings: strict)
+    }
+
+    /// A library that only tests use.
+    func testKit(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
+        .target(
+            name: name, dependencies: dependencies, path: "Tests/\(rawValue)/\(name)",
+            swiftSettings: strict)
     }
 
     private func path(_ name: String) -> String { "Sources/\(rawValue)/\(name)" }
@@ -126,14 +134,12 @@ let platform: [Target] = [
     Layer.platform.target("CurlClient", ["EmberCluster", "HostSystem", "CCurl"]),
     Layer.platform.target("JSONCoding", ["EmberCluster", "HostSystem", "CJansson", "CSodium"]),
 
-    Layer.platform.tests("HostSystemTests", ["EmberCluster", "HostSystem", nioCore, nioPosix]),
+    Layer.platform.tests("HostSystemTests", ["HostSystem", nioCore, nioPosix]),
     Layer.platform.tests("BusSecurityTests", ["BusSecurity"]),
     Layer.platform.tests("TransportSecurityTests", ["TransportSecurity"]),
     Layer.platform.tests(
-        "HTTPServerTests",
-        ["HostSystem", "HTTPServer", "HTTPAdapter", "TransportSecurity"]),
-    Layer.platform.tests(
-        "JSONCodingTests", ["EmberCluster", "HostSystem", "APIDocuments", "JSONCoding"]),
+        "HTTPServerTests", ["HostSystem", "HTTPServer", "HTTPAdapter", "TransportSecurity"]),
+    Layer.platform.tests("JSONCodingTests", ["HostSystem", "APIDocuments", "JSONCoding"]),
 ]
 
 /// Membership, consensus and the decisions about the cluster: state machines without I/O.
@@ -146,29 +152,25 @@ let control: [Target] = [
     Layer.control.target(
         "ClusterEngine", ["EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", deque]),
 
-    Layer.control.tests("GossipProtocolTests", ["EmberCluster", "GossipProtocol"]),
-    Layer.control.tests("RaftConsensusTests", ["EmberCluster", "RaftConsensus"]),
+    Layer.control.tests("GossipProtocolTests", ["GossipProtocol"]),
+    Layer.control.tests("RaftConsensusTests", ["RaftConsensus"]),
     Layer.control.tests(
-        "WireCodecTests",
-        ["EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "WireSpecimens"]),
-    Layer.control.tests(
-        "DurableLogTests", ["EmberCluster", "RaftConsensus", "WireCodec", "DurableLog"]),
+        "WireCodecTests", ["GossipProtocol", "RaftConsensus", "WireCodec", "WireSpecimens"]),
+    Layer.control.tests("DurableLogTests", ["RaftConsensus", "WireCodec", "DurableLog"]),
     Layer.control.tests(
         "ClusterEngineTests",
         [
-            "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "NodeDriver", "ClusterService",
+            "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine", "NodeDriver",
+            "ClusterService",
         ]),
-    Layer.control.tests(
-        "RaftTranscriptTests", ["EmberCluster", "RaftConsensus"], exclude: ["Transcripts"]),
+    Layer.control.tests("RaftTranscriptTests", ["RaftConsensus"], exclude: ["Transcripts"]),
     // Values of every kind that is ever written, for the tests and the fuzzers.
-    .target(
-        name: "WireSpecimens",
-        dependencies: [
+    Layer.control.testKit(
+        "WireSpecimens",
+        [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "Keyspace", "KeyImport", "ArchiveReplay", "ClusterService",
-        ],
-        path: "Tests/Control/WireSpecimens", swiftSettings: strict),
+        ]),
 ]
 
 /// The keys: stored, replicated, migrated, persisted and imported. No I/O here either.
@@ -193,60 +195,48 @@ let data: [Target] = [
         "ArchiveReplay", ["EmberCluster", "RDBFormat", "WireCodec", "Keyspace", "KeyArchive"]),
 
     Layer.data.tests("RESPCodecTests", ["RESPCodec"]),
+    Layer.data.tests("LuaSandboxTests", ["RESPCodec", "LuaSandbox"], exclude: ["scripts.txt"]),
     Layer.data.tests(
-        "LuaSandboxTests", ["EmberCluster", "RESPCodec", "LuaSandbox"],
-        exclude: ["scripts.txt"]),
-    Layer.data.tests(
-        "KeyspaceTests",
-        ["EmberCluster", "RESPCodec", "Keyspace", "CommandGrammar", "RDBSpecimens", "RDBFormat"]),
+        "KeyspaceTests", ["RESPCodec", "Keyspace", "CommandGrammar", "RDBSpecimens", "RDBFormat"]),
     // A value in each encoding of RDB files.
-    .target(name: "RDBSpecimens", path: "Tests/Data/RDBSpecimens", swiftSettings: strict),
+    Layer.data.testKit("RDBSpecimens"),
     Layer.data.tests(
-        "KeyArchiveTests",
-        ["EmberCluster", "WireCodec", "RDBFormat", "KeyBackup", "KeyArchive", "ArchiveKit"]),
+        "KeyArchiveTests", ["WireCodec", "RDBFormat", "KeyBackup", "KeyArchive", "ArchiveKit"]),
     Layer.data.tests(
         "ArchiveReplayTests",
-        ["EmberCluster", "RDBFormat", "Keyspace", "KeyArchive", "ArchiveReplay", "ArchiveKit"],
+        ["RDBFormat", "Keyspace", "KeyArchive", "ArchiveReplay", "ArchiveKit"],
         exclude: ["objects.txt"]),
     // An object store in memory whose calls can fail, and a cluster that archives to it.
-    .target(
-        name: "ArchiveKit",
-        dependencies: [
-            "EmberCluster", "RESPCodec", "Keyspace", "BackupExport", "KeyArchive", "ArchiveReplay",
-        ], path: "Tests/Data/ArchiveKit",
-        swiftSettings: strict),
+    Layer.data.testKit(
+        "ArchiveKit",
+        ["EmberCluster", "RESPCodec", "Keyspace", "BackupExport", "KeyArchive", "ArchiveReplay"]),
     // Random requests of every command on keys, and the comparison of two servers' replies.
-    .target(
-        name: "CommandGrammar", dependencies: ["EmberCluster"], path: "Tests/Data/CommandGrammar",
-        swiftSettings: strict),
+    Layer.data.testKit("CommandGrammar", ["EmberCluster"]),
     Layer.data.tests(
-        "AccessControlTests",
-        ["EmberCluster", "RESPCodec", "Keyspace", "AccessControl", "SecretHashing"]),
+        "AccessControlTests", ["RESPCodec", "Keyspace", "AccessControl", "SecretHashing"]),
     Layer.data.tests(
         "ShardReplicationTests",
         [
-            "EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "WireCodec",
-            "ClusterEngine", "ClusterService", "NodeDriver", "DataPath", "ArchiveReplay",
-            "KeyArchive", "RDBFormat", "RaftConsensus", "GossipProtocol", "CommandGrammar",
+            "RESPCodec", "Keyspace", "ShardReplication", "WireCodec", "ClusterEngine",
+            "ClusterService", "NodeDriver", "DataPath", "ArchiveReplay", "KeyArchive", "RDBFormat",
+            "RaftConsensus", "GossipProtocol", "CommandGrammar",
         ]),
     Layer.data.tests(
-        "SlotMigrationTests",
-        ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "SlotMigration"]),
+        "SlotMigrationTests", ["RESPCodec", "Keyspace", "ShardReplication", "SlotMigration"]),
     Layer.data.tests(
         "KeyStorageTests",
         [
-            "EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "DurableLog", "KeyStorage",
+            "RESPCodec", "Keyspace", "ShardReplication", "DurableLog", "KeyStorage",
             "ClusterEngine", "ClusterService", "GossipProtocol", "NodeDriver", "RaftConsensus",
             "Simulator", "HostSystem",
         ]),
     Layer.data.tests(
-        "KeyImportTests",
-        ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport", "RDBFormat", "RDBSpecimens"]),
+        "KeyImportTests", ["RESPCodec", "Keyspace", "KeyImport", "RDBFormat", "RDBSpecimens"]),
     Layer.data.tests(
         "KeyBackupTests",
         [
-            "EmberCluster", "RESPCodec", "Keyspace", "KeyBackup", "BackupExport", "RDBSpecimens",
-            "RDBFormat", "KeyArchive", "ArchiveKit",
+            "RESPCodec", "Keyspace", "KeyBackup", "BackupExport", "RDBSpecimens", "RDBFormat",
+            "KeyArchive", "ArchiveKit",
         ]),
 ]
 
@@ -272,9 +262,9 @@ let node: [Target] = [
     Layer.node.tests(
         "ClusterServiceTests",
         [
-            "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "ClusterService", "DataPath", "SecretHashing", "KeyImport", "RDBFormat",
-            "KeyArchive", "ArchiveReplay", "ArchiveKit",
+            "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine", "ClusterService",
+            "DataPath", "SecretHashing", "KeyImport", "RDBFormat", "KeyArchive", "ArchiveReplay",
+            "ArchiveKit",
         ]),
 ]
 
@@ -327,36 +317,35 @@ let server: [Target] = [
     Layer.server.tests(
         "RESPAdapterTests",
         [
-            "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "ClusterService", "DataPath", "Keyspace", "RESPCodec", "RESPAdapter",
-            nioCore, nioPosix, logging, "TransportSecurity",
-            "NodeDriver", "AccessControl", "SecretHashing", "LuaSandbox", "RDBFormat",
+            "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine", "ClusterService",
+            "DataPath", "Keyspace", "RESPCodec", "RESPAdapter", nioCore, nioPosix, logging,
+            "TransportSecurity", "NodeDriver", "AccessControl", "SecretHashing", "LuaSandbox",
+            "RDBFormat",
         ]),
     Layer.server.tests(
         "NodeRuntimeTests",
         [
-            "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog",
-            "ClusterEngine", "ClusterService", "NodeDriver", "BusSecurity", "NodeRuntime",
-            "RESPCodec", "Keyspace", "ShardReplication", "SlotMigration", "KeyStorage", "KeyImport",
-            "RESPAdapter", nioCore, nioPosix, logging, "DataPath", "HostSystem",
+            "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog", "ClusterEngine",
+            "ClusterService", "NodeDriver", "BusSecurity", "NodeRuntime", "RESPCodec", "Keyspace",
+            "ShardReplication", "SlotMigration", "KeyStorage", "KeyImport", "RESPAdapter", nioCore,
+            nioPosix, logging, "DataPath", "HostSystem",
         ]),
     Layer.server.tests(
         "ContractTests",
         [
-            "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "ClusterService", "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments",
-            "HTTPAdapter", "RESPAdapter", "KeyImport", "SecretHashing", "Keyspace", "RESPCodec",
-            "KeyArchive", "ArchiveReplay", "ArchiveKit", "RDBFormat", "DataPath",
+            "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine", "ClusterService",
+            "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "HTTPAdapter", "RESPAdapter",
+            "KeyImport", "SecretHashing", "Keyspace", "RESPCodec", "KeyArchive", "ArchiveReplay",
+            "ArchiveKit", "RDBFormat", "DataPath",
         ]),
     Layer.server.tests(
-        "ObjectStorageTests",
-        ["EmberCluster", "KeyArchive", "HostSystem", "CurlClient", "ObjectStorage"]),
+        "ObjectStorageTests", ["KeyArchive", "HostSystem", "CurlClient", "ObjectStorage"]),
     Layer.server.tests(
         "NodeTests",
         [
-            "ember-node", "EmberCluster", "ClusterEngine", "GossipProtocol", "BusSecurity",
-            "NodeRuntime", "HostSystem", "APIDocuments", "HTTPAdapter", "RESPAdapter", logging,
-            "ClusterService", "TransportSecurity", "KeyArchive", "ArchiveReplay", "ObjectStorage",
+            "ember-node", "ClusterEngine", "GossipProtocol", "BusSecurity", "NodeRuntime",
+            "HostSystem", "APIDocuments", "HTTPAdapter", "RESPAdapter", logging, "ClusterService",
+            "TransportSecurity", "KeyArchive", "ArchiveReplay", "ObjectStorage",
         ]),
 ]
 
@@ -376,8 +365,8 @@ let simulation: [Target] = [
     Layer.simulation.tests(
         "SimulatorTests",
         [
-            "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog",
-            "ClusterEngine", "KeyStorage", "Keyspace", "Simulator", "ember-sim",
+            "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog", "ClusterEngine",
+            "KeyStorage", "Keyspace", "Simulator", "ember-sim",
         ], exclude: ["corpus.txt", "kill-table.txt"]),
 ]
 
@@ -396,8 +385,8 @@ let tools: [Target] = [
     Layer.tools.tests(
         "EmberctlTests",
         [
-            "emberctl", "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", argumentParser,
-            "RDBFormat", "WireCodec",
+            "emberctl", "HostSystem", "JSONCoding", "APIDocuments", argumentParser, "RDBFormat",
+            "WireCodec",
         ]),
 ]
 
