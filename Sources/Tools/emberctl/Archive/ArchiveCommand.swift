@@ -9,6 +9,7 @@ struct ArchiveCommand: ParsableCommand {
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: """
                 (beta) Shows the archive's location and state, and the times that can be restored.
                 """,
@@ -38,6 +39,7 @@ struct ArchiveCommand: ParsableCommand {
 
     struct Reset: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "reset",
             abstract: """
                 (beta) Resumes archiving after it has stopped because the archive was changed \
                 externally.

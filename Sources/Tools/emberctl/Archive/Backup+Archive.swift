@@ -7,6 +7,7 @@ import EmberCluster
 extension Backup {
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "Lists the backups in the archive, newest first.")
 
         @OptionGroup var source: SourceCluster
@@ -34,7 +35,8 @@ extension Backup {
     }
 
     struct Show: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Shows a backup of the archive.")
+        static let configuration = CommandConfiguration(
+            commandName: "show", abstract: "Shows a backup of the archive.")
 
         @Argument(help: "The backup ID, or a unique prefix or suffix of it.") var id: String
         @OptionGroup var source: SourceCluster
@@ -67,6 +69,7 @@ extension Backup {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Deletes a backup from the archive.",
             discussion:
                 "The deletion is refused if point-in-time restore still depends on the backup.")
@@ -100,7 +103,8 @@ struct ScheduleCommand: ParsableCommand {
     static func path(of name: String) -> String { "\(path)/\(APIRequest.escape(name))" }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "(beta) Lists the schedules.")
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "(beta) Lists the schedules.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -124,6 +128,7 @@ struct ScheduleCommand: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "set",
             abstract: "(beta) Creates or replaces a backup schedule.")
 
         @Argument(help: "The name, made of letters, digits, '.', '-' and '_'.") var name: String
@@ -171,6 +176,7 @@ struct ScheduleCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "(beta) Deletes a schedule. Its backups are kept.")
 
         @Argument(help: "The schedule's name.") var name: String

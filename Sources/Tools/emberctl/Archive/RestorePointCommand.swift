@@ -11,6 +11,7 @@ struct RestorePointCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "(beta) Lists the restore points, newest first.")
 
         @OptionGroup var source: SourceCluster
@@ -32,6 +33,7 @@ struct RestorePointCommand: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "(beta) Creates a restore point for the whole cluster.",
             discussion:
                 "Writes pause briefly. The command returns once the restore point is archived.")
@@ -55,7 +57,8 @@ struct RestorePointCommand: ParsableCommand {
     }
 
     struct Delete: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "(beta) Deletes a restore point.")
+        static let configuration = CommandConfiguration(
+            commandName: "delete", abstract: "(beta) Deletes a restore point.")
 
         @Argument(help: "The restore point's name.") var name: String
         @OptionGroup var change: ChangeOptions

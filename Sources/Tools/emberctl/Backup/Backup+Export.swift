@@ -11,6 +11,7 @@ extension Backup {
         static let functionsName = "functions.dump"
 
         static let configuration = CommandConfiguration(
+            commandName: "export",
             abstract: "(beta) Converts a backup to RDB files. Works without a running cluster.",
             discussion: """
                 The files are not encrypted, and redis-server can load them. The command warns if \

@@ -7,6 +7,7 @@ import KeyArchive
 
 struct Backup: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "backup",
         abstract: "Creates and manages backups, in a directory or in the archive.",
         subcommands: [
             Create.self, List.self, Show.self, Verify.self, Delete.self, Export.self,
@@ -28,6 +29,7 @@ struct Backup: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "Creates a backup of the whole cluster.",
             discussion: """
                 With a directory, emberctl downloads the keys, preferring replicas that are in \
@@ -181,6 +183,7 @@ struct Backup: ParsableCommand {
 
     struct Verify: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "verify",
             abstract:
                 "(beta) Checks that a backup is intact, or that a point in time can be restored.",
             discussion:

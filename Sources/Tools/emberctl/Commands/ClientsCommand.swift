@@ -43,6 +43,7 @@ struct ClientsCommand: ParsableCommand {
         }
 
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "(beta) Lists the busiest connections, or groups of connections.",
             discussion: """
                 Rates are averages over about ten seconds. TIME is the execution time, where 100% \
@@ -88,6 +89,7 @@ struct ClientsCommand: ParsableCommand {
 
     struct Close: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "close",
             abstract: "(beta) Closes the connections that match all given options.",
             discussion: """
                 Clients can connect again. To keep a client out, disable its user with 'emberctl \

@@ -14,6 +14,7 @@ struct ConfigCommand: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "show",
             abstract: "(beta) Shows all cluster settings, or the value of a single setting.")
 
         @Argument(help: "The name of a setting.") var name: String?
@@ -34,6 +35,7 @@ struct ConfigCommand: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "set",
             abstract: "(beta) Changes settings on all nodes at once.")
 
         @Argument(
@@ -72,6 +74,7 @@ struct ConfigCommand: ParsableCommand {
 
     struct Unset: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "unset",
             abstract: """
                 (beta) Removes cluster-wide Redis parameters, so that each node uses its own \
                 value.

@@ -85,7 +85,8 @@ struct ContextCommand: ParsableCommand {
     }
 
     struct Use: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Chooses the current context.")
+        static let configuration = CommandConfiguration(
+            commandName: "use", abstract: "Chooses the current context.")
 
         @Argument(help: "The context's name.", completion: ContextCommand.names) var name: String
         @OptionGroup var options: GlobalOptions
@@ -106,6 +107,7 @@ struct ContextCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "Lists the contexts, without their tokens.")
 
         @OptionGroup var options: GlobalOptions
@@ -129,7 +131,8 @@ struct ContextCommand: ParsableCommand {
     }
 
     struct Delete: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Deletes a context.")
+        static let configuration = CommandConfiguration(
+            commandName: "delete", abstract: "Deletes a context.")
 
         @Argument(help: "The context's name.", completion: ContextCommand.names) var name: String
         @OptionGroup var options: GlobalOptions

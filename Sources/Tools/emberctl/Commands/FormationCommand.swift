@@ -7,6 +7,7 @@ struct FormationCommand: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract:
                 "Creates a cluster from new nodes, and distributes the slots over its shards.",
             discussion: """

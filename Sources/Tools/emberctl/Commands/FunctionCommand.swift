@@ -17,6 +17,7 @@ struct FunctionCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "(beta) Lists the libraries and their functions.")
 
         @OptionGroup var options: GlobalOptions
@@ -41,6 +42,7 @@ struct FunctionCommand: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "show",
             abstract: "(beta) Prints the code of a library.")
 
         @Argument(help: "The library's name.") var name: String
@@ -62,6 +64,7 @@ struct FunctionCommand: ParsableCommand {
 
     struct Load: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "load",
             abstract: "(beta) Loads or replaces a library on all nodes.")
 
         @Argument(
@@ -105,6 +108,7 @@ struct FunctionCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "(beta) Deletes a library on all nodes.")
 
         @Argument(help: "The library's name.") var name: String

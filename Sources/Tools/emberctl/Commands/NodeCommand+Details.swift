@@ -13,6 +13,7 @@ extension NodeCommand {
         }
 
         static let configuration = CommandConfiguration(
+            commandName: "show",
             abstract: "Shows a node's labels, version and failing health checks.")
 
         @Argument(help: "The node's ID or address.") var node: String
@@ -51,6 +52,7 @@ extension NodeCommand {
 
     struct Checks: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "checks",
             abstract: "(beta) Asks a node directly for all its readiness checks.",
             discussion: "Exits with 3 if the node is not ready for clients.")
 
@@ -92,6 +94,7 @@ extension NodeCommand {
 
     struct Logs: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "logs",
             abstract: "(beta) Prints the recent log of a member. Requires the admin role.")
 
         @Argument(help: "The node's ID or address.") var node: String
@@ -118,6 +121,7 @@ extension NodeCommand {
 
     struct CancelJoin: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "cancel-join",
             abstract: "(beta) Stops a node's attempts to join another cluster.",
             discussion:
                 "The node is not a member yet, so pass its own HTTP address in --endpoints.")

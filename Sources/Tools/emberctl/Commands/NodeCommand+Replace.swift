@@ -4,6 +4,7 @@ import ArgumentParser
 extension NodeCommand {
     struct Replace: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "replace",
             abstract:
                 "(beta) Replaces a member with a new node or a spare.",
             discussion: """

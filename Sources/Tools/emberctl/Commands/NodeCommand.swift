@@ -11,7 +11,8 @@ struct NodeCommand: ParsableCommand {
         ])
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Lists the members.")
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "Lists the members.")
 
         @Option(
             help: "Filters by role: primary, replica or spare.",
@@ -52,6 +53,7 @@ struct NodeCommand: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Adds a new node, as a replica or as a shard without slots.",
             discussion: """
                 Run 'emberctl rebalance' afterwards to move slots to a new shard. A node must join \
@@ -138,6 +140,7 @@ struct NodeCommand: ParsableCommand {
 
     struct Replicate: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "replicate",
             abstract: "Makes a member the replica of a primary, and waits until it is in sync.")
 
         @Argument(help: "A replica or a spare.") var node: String
@@ -156,6 +159,7 @@ struct NodeCommand: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "set",
             abstract: "Changes a node's zone or promotion rule, or marks it as leaving.",
             discussion: """
                 If the cluster has a spec, the autopilot moves the role of a leaving node to a \
@@ -231,6 +235,7 @@ struct NodeCommand: ParsableCommand {
 
     struct Drain: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "drain",
             abstract: "Moves a node's workload to other nodes, before you stop or remove it.",
             discussion: """
                 If the node is a primary, a replica takes over. Without a replica, the node's \
@@ -266,6 +271,7 @@ struct NodeCommand: ParsableCommand {
 
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "remove",
             abstract: "Removes a node that serves no slots from the cluster.")
 
         @Argument(help: "The node's ID or address.") var node: String

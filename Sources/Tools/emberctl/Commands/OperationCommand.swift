@@ -12,6 +12,7 @@ struct OperationCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "Lists operations, newest first.")
 
         @Option(
@@ -60,7 +61,8 @@ struct OperationCommand: ParsableCommand {
     }
 
     struct Show: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Shows one operation.")
+        static let configuration = CommandConfiguration(
+            commandName: "show", abstract: "Shows one operation.")
 
         @Argument(help: "The operation ID.") var id: String
         @OptionGroup var options: GlobalOptions
@@ -74,6 +76,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Wait: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "wait",
             abstract: "Waits for an operation to finish, and exits with 1 unless it succeeds.")
 
         @Argument(help: "The operation ID.") var id: String
@@ -117,6 +120,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Pause: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "pause",
             abstract: "(beta) Pauses an operation that moves slots or scans keys.")
 
         @OptionGroup var steering: Steering
@@ -132,6 +136,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Resume: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "resume",
             abstract: "(beta) Resumes a paused operation, or a halted export.",
             discussion: """
                 A halted export makes its target equal to this cluster again, so it requires \
@@ -159,6 +164,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Update: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "update",
             abstract: "(beta) Changes the rate or the priority of an operation.")
 
         @OptionGroup var steering: Steering
@@ -209,6 +215,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Cutover: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "cutover",
             abstract: """
                 (beta) Finishes an import, an export, or a slot migration started with \
                 --manual-cutover.
@@ -249,6 +256,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Cancel: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "cancel",
             abstract: "Cancels an operation. Completed work is not rolled back.")
 
         @OptionGroup var steering: Steering
@@ -299,6 +307,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Acknowledge: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "acknowledge",
             abstract: """
                 (beta) Acknowledges a failover, so that its shard can fail over automatically \
                 again.

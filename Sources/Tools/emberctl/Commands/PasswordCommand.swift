@@ -12,6 +12,7 @@ struct PasswordCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "(beta) Lists a user's passwords, oldest first, with their connections.")
 
         @Argument(help: "The user's name.") var name: String
@@ -39,6 +40,7 @@ struct PasswordCommand: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "(beta) Adds a password, and keeps the user's other passwords.")
 
         @Argument(help: "The user's name.") var name: String
@@ -65,6 +67,7 @@ struct PasswordCommand: ParsableCommand {
 
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "remove",
             abstract: "(beta) Removes passwords, and closes the connections that use them.",
             discussion: """
                 The last password cannot be removed. To lock a user out, disable it. The \

@@ -19,7 +19,8 @@ struct PauseCommand: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "(beta) Shows what is paused.")
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "(beta) Shows what is paused.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -39,6 +40,7 @@ struct PauseCommand: ParsableCommand {
 
     struct Start: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "start",
             abstract: "(beta) Pauses automatic failovers or the autopilot for a limited time.",
             discussion: """
                 --reason is required, and is shown to other operators. Manual failovers still \
@@ -75,7 +77,8 @@ struct PauseCommand: ParsableCommand {
     }
 
     struct End: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "(beta) Ends the pause now.")
+        static let configuration = CommandConfiguration(
+            commandName: "end", abstract: "(beta) Ends the pause now.")
 
         @Argument(help: "The scope of the pause.") var scope = Scope.failover
         @OptionGroup var change: ChangeOptions

@@ -8,6 +8,7 @@ struct RaftCommand: ParsableCommand {
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: """
                 (beta) Shows the Raft members and their state, as reported by the leader if there \
                 is one.
@@ -52,6 +53,7 @@ struct RaftCommand: ParsableCommand {
 
     struct Transfer: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "transfer",
             abstract: "(beta) Makes another voter the leader.")
 
         @Option(
@@ -88,6 +90,7 @@ struct RaftCommand: ParsableCommand {
         }
 
         static let configuration = CommandConfiguration(
+            commandName: "voting",
             abstract: "(beta) Sets whether a node should be a Raft voter.",
             discussion: """
                 The Raft leader applies the preference in the background. A node remains a voter \

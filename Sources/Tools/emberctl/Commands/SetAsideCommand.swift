@@ -15,6 +15,7 @@ struct SetAsideCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: """
                 (beta) Lists the data that a node has saved to files (set aside), with the file \
                 names.
@@ -43,6 +44,7 @@ struct SetAsideCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "(beta) Permanently deletes the saved key files of a set-aside entry.")
 
         @Argument(help: "The node's ID or address.") var node: String

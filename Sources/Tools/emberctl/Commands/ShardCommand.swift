@@ -9,6 +9,7 @@ struct ShardCommand: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "show",
             abstract:
                 "(beta) Shows the guarantee and replication lag of a shard, as seen by its primary."
         )
@@ -63,6 +64,7 @@ struct ShardCommand: ParsableCommand {
 
     struct Candidates: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "candidates",
             abstract: "(beta) Shows which replicas could take over a shard, or why they cannot.")
 
         @Argument(help: "The shard, or one of its nodes.") var shard: String
@@ -92,6 +94,7 @@ struct ShardCommand: ParsableCommand {
 
     struct Verify: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "verify",
             abstract:
                 "(beta) Compares the replicas with their primary, and exits with 1 if one differs.",
             discussion:
@@ -132,6 +135,7 @@ struct ShardCommand: ParsableCommand {
 
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "remove",
             abstract: "(beta) Moves the slots of a shard to the others, and removes its nodes.",
             discussion: "If the spec sets a shard count, the count is reduced by one.")
 

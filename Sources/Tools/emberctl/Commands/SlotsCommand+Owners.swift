@@ -7,6 +7,7 @@ import EmberCluster
 extension SlotsCommand {
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "Lists the ranges of slots with their owners.")
 
         @OptionGroup var options: GlobalOptions
@@ -47,6 +48,7 @@ extension SlotsCommand {
         }
 
         static let configuration = CommandConfiguration(
+            commandName: "top",
             abstract: "(beta) Lists the slots with the most keys, memory or traffic.")
 
         @Option(
@@ -86,6 +88,7 @@ extension SlotsCommand {
 
     struct Assign: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "assign",
             abstract: "(beta) Assigns unassigned slots to a shard. No keys are moved.")
 
         @Argument(
@@ -133,6 +136,7 @@ extension SlotsCommand {
 
     struct Unassign: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "unassign",
             abstract: "(beta) Unassigns slots, so that no shard serves them.",
             discussion: """
                 The keys are not moved. If you assign the slots to another shard, they start empty.
@@ -169,6 +173,7 @@ extension SlotsCommand {
 
     struct Open: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "open",
             abstract: "(beta) Opens slots that an operation has left closed to clients.",
             discussion: """
                 After a restore or an import that has not succeeded, keys may be missing in these \

@@ -9,6 +9,7 @@ struct SlotsCommand: ParsableCommand {
 
     struct Move: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "move",
             abstract: "Moves slots and their keys to another shard, without downtime.",
             discussion: "  emberctl slots move 0-999,5000 --to 10.0.0.2:6379 --rate 20mb")
 

@@ -14,7 +14,8 @@ struct SpecCommand: ParsableCommand {
     static let planPath = "/v1/cluster/plan"
 
     struct Show: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Shows the spec.")
+        static let configuration = CommandConfiguration(
+            commandName: "show", abstract: "Shows the spec.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -30,6 +31,7 @@ struct SpecCommand: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "set",
             abstract: "Creates the spec, or changes some of its fields.",
             discussion:
                 "Omitted fields are left unchanged. A new spec requires --replicas-per-shard.")
@@ -57,6 +59,7 @@ struct SpecCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Deletes the spec. The autopilot stops, and the current layout is kept.")
 
         @OptionGroup var change: ChangeOptions
@@ -80,6 +83,7 @@ struct SpecCommand: ParsableCommand {
 
     struct Plan: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "plan",
             abstract: "Shows what differs from the spec, the next steps, and their blockers.")
 
         @OptionGroup var options: GlobalOptions
@@ -96,6 +100,7 @@ struct SpecCommand: ParsableCommand {
 
     struct Apply: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "apply",
             abstract:
                 "Runs the steps that the autopilot proposes, until the cluster matches its spec.")
 

@@ -10,6 +10,7 @@ struct TokenCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "Lists the tokens, without their secrets.")
 
         @Option(help: ArgumentHelp("Filters by user.", valueName: "name"))
@@ -35,6 +36,7 @@ struct TokenCommand: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "Creates a token for a user.",
             discussion: "The token's secret is shown only once. The cluster stores only its hash.")
 
@@ -106,6 +108,7 @@ struct TokenCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Revokes a token, and closes the connections that use it.")
 
         @Argument(help: "The token's name.") var name: String

@@ -15,6 +15,7 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "(beta) Shows the feature level, and the nodes that prevent raising it.")
 
         @OptionGroup var options: GlobalOptions
@@ -30,6 +31,7 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Finalize: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "finalize",
             abstract: "(beta) Raises the feature level. Nodes cannot be rolled back afterwards.")
 
         @Option(

@@ -14,7 +14,8 @@ struct UserCommand: ParsableCommand {
         defaultSubcommand: List.self)
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Lists the users.")
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "Lists the users.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -29,7 +30,8 @@ struct UserCommand: ParsableCommand {
     }
 
     struct Show: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Shows one user.")
+        static let configuration = CommandConfiguration(
+            commandName: "show", abstract: "Shows one user.")
 
         @Argument(help: "The user's name.") var name: String
         @OptionGroup var options: GlobalOptions
@@ -42,6 +44,7 @@ struct UserCommand: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "Creates a user.",
             discussion:
                 "By default the user has no role and no rules, and cannot log in with a password.")
@@ -79,6 +82,7 @@ struct UserCommand: ParsableCommand {
 
     struct Update: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "update",
             abstract: "Changes a user.",
             discussion:
                 "Omitted fields are left unchanged. Connections that lose access are closed.")
@@ -105,6 +109,7 @@ struct UserCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Deletes a user with its tokens, and closes its connections.")
 
         @Argument(help: "The user's name.") var name: String

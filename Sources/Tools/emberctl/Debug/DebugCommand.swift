@@ -8,6 +8,7 @@ struct DebugCommand: ParsableCommand {
 
     struct Bundle: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "bundle",
             abstract: """
                 (beta) Saves the state, the metrics and the recent log of all nodes in a tar file.
                 """,

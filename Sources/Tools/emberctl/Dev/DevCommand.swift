@@ -14,6 +14,7 @@ struct DevCommand: ParsableCommand {
 
     struct Up: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "up",
             abstract: "(beta) Starts any nodes that are not running, and forms the cluster.",
             discussion: """
                 Returns when the cluster is healthy and stable. Run it again to bring back a node \
@@ -192,6 +193,7 @@ struct DevCommand: ParsableCommand {
 
     struct Down: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "down",
             abstract: "(beta) Stops all nodes or a single node, and keeps the data.",
             discussion: "If you stop only a primary, it first hands its shard over to a replica.")
 
@@ -247,6 +249,7 @@ struct DevCommand: ParsableCommand {
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "(beta) Shows which nodes are running.",
             discussion: "Exits with 3 if any node is stopped.")
 
@@ -261,6 +264,7 @@ struct DevCommand: ParsableCommand {
 
     struct Kill: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "kill",
             abstract: "(beta) Kills a node with SIGKILL to simulate a crash.")
 
         @Argument(help: "The node's number (from 1) or Redis port.") var node: String

@@ -38,6 +38,7 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "Lists the waiting and granted maintenance windows, newest first.")
 
         @Flag(help: "Also lists windows that have ended.") var all = false
@@ -64,6 +65,7 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Check: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "check",
             abstract: "Checks whether it is safe to stop nodes now, and exits with 1 if not.",
             discussion: """
                 The result can change at any time. To make sure that the nodes stay safe to \
@@ -97,6 +99,7 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Start: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "start",
             abstract: "Requests a maintenance window, and waits until its nodes can be stopped.",
             discussion:
                 "The window ends when its nodes have restarted and are in sync, or after the --ttl."
@@ -148,6 +151,7 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Run: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "run",
             abstract: """
                 (beta) Runs a command in a maintenance window, and waits until the nodes are back.
                 """,
@@ -241,6 +245,7 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "show",
             abstract: "Shows a maintenance window and its blockers.")
 
         @Argument(help: "The maintenance window ID.") var id: String
@@ -255,6 +260,7 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Renew: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "renew",
             abstract: "Resets the TTL of a maintenance window, without asking for confirmation.")
 
         @Argument(help: "The maintenance window ID.") var id: String
@@ -274,7 +280,8 @@ struct MaintenanceCommand: ParsableCommand {
     }
 
     struct End: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Ends a maintenance window.")
+        static let configuration = CommandConfiguration(
+            commandName: "end", abstract: "Ends a maintenance window.")
 
         @Argument(help: "The maintenance window ID.") var id: String
         @OptionGroup var change: ChangeOptions

@@ -22,6 +22,7 @@ struct Restore: ParsableCommand {
     }
 
     static let configuration = CommandConfiguration(
+        commandName: "restore",
         abstract: """
             (beta) Restores a backup or a point in time, into a cluster with any number of shards.
             """,
