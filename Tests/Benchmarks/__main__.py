@@ -14,9 +14,10 @@ from Tests.Benchmarks.table import Table
 from Tests.System.Support.servers import DEFAULT_TIMINGS, Node
 from Tests.System.Support.tools import Failure, on_termination
 
-NAMES = """aging archive backups cache connections control cutovers datatypes endurance failovers
-    fairness impairments imports instructions key-reads large-database large-values memory messages
-    moves ports measurements readers reads replication scripts simulated slowness stalls""".split()
+NAMES = """aging archive backups cache connections control costs cutovers datatypes durable
+    endurance failovers fairness impairments imports instructions key-reads large-database
+    large-values measurements memory messages moves ports readers reads replication scripts
+    simulated slowness stalls""".split()
 
 
 def positive(text):

@@ -25,7 +25,7 @@ PACKAGES = {
     "/usr/share/doc/ruby-activesupport": "ruby-activesupport",
     "/usr/include/mimalloc.h": "libmimalloc-dev", "gcc": "gcc", "spin": "spin",
     "/usr/share/php/Symfony/Component/Cache": "php-symfony-cache",
-    "go": "golang-go", "javac": "default-jdk-headless",
+    "strace": "strace", "go": "golang-go", "javac": "default-jdk-headless",
     "/usr/share/gocode/src/gopkg.in/validator.v2": "golang-gopkg-validator.v2-dev",
     "/usr/share/java/geronimo-annotation-1.3-spec.jar": "libgeronimo-annotation-1.3-spec-java",
 }
