@@ -110,6 +110,12 @@ extension AppendOnlyLog {
         _ scan: AppendOnlyLogScan, settingAside id: SetAsideID?, on disk: Storage,
         _ progress: AppendOnlyLogProgress
     ) throws(AppendOnlyLogError) {
+        // From here on, the size of a file is the end of its records again.
+        for segment in scan.padded {
+            try onDisk { () throws(DiskError) in
+                try disk.truncate(segment.name, to: segment.byteCount)
+            }
+        }
         for name in scan.surplus.reversed() { try remove(name, settingAside: id, on: disk) }
         try onDisk { () throws(DiskError) in
             for name in try disk.list() where name.hasPrefix(SpillFile.prefix) {

@@ -22,6 +22,11 @@ package struct AppendOnlyLogSettings: Sendable {
     /// Obsolete segments that are kept for the archive, at most. Lower: a shorter outage of its
     /// location leaves a gap.
     package var keptByteLimit = 16 << 30
+    /// Zeros that are written ahead of the records in one step, at most. Lower: more flushes commit
+    /// metadata. Higher: the flush behind a step takes longer.
+    package var preparedByteLimit = 512 << 10
+    /// The smallest write of zeros.
+    package var pageByteCount = 4 << 10
     /// The versions of segments that this binary knows. The simulator adds an imaginary one.
     package var versions = FormatVersions.keyLog
 
@@ -80,6 +85,9 @@ package struct AppendOnlyLog<Storage: Disk> {
     private let hasCheckpoint: Bool
     /// A lost checkpoint is not replaced before the log has the position that records the loss.
     private var withholdsCheckpoint: Bool
+    private var prepared: PreparedSpace
+    /// The cluster's level when the last batch was written.
+    private var level = FeatureLevel.oldest
 
     init(
         _ disk: Storage, _ settings: AppendOnlyLogSettings, _ found: AppendOnlyLogScan,
@@ -87,6 +95,7 @@ package struct AppendOnlyLog<Storage: Disk> {
     ) {
         self.disk = disk
         self.settings = settings
+        prepared = PreparedSpace(settings)
         segments = found.segments
         nextNumber = found.nextNumber
         flushed = found.nextNumber - 1
@@ -100,8 +109,13 @@ package struct AppendOnlyLog<Storage: Disk> {
         isCheckpointDirty = found.checkpoint?.flushed ?? 0 < found.nextNumber - 1
     }
 
-    /// Size of all segments.
+    /// Size of all segments, without the zeros behind their records.
     package var byteCount: Int { segments.reduce(0) { $0 + $1.byteCount } }
+
+    /// Where the records of each segment end, by its name.
+    package var recordEnds: [String: Int] {
+        Dictionary(uniqueKeysWithValues: segments.map { ($0.name, $0.byteCount) })
+    }
 
     /// Size of the files that are kept for the archive. ``byteCount`` does not include them.
     package var keptByteCount: Int { index.keptByteCount }
@@ -170,6 +184,7 @@ package struct AppendOnlyLog<Storage: Disk> {
             (nextNumber, bases) = before
             // The part that the kernel has taken would use the reserve, and look like a torn end.
             try? disk.truncate(segments[last].name, to: segments[last].byteCount)
+            prepared.reset()
             throw .disk(LogError(error))
         }
         let number = segments[last].firstNumber
@@ -184,7 +199,9 @@ package struct AppendOnlyLog<Storage: Disk> {
         offset = batch.end
         hasPeers = batch.hasPeers ?? hasPeers
         withholdsCheckpoint = false
+        level = batch.level
         noteDirty(segments[last].name)
+        if !index.flushesFirst { trimPreparedSpace() }
     }
 
     /// A base begins a segment, so that all older records can be removed when it is whole.
@@ -228,6 +245,7 @@ package struct AppendOnlyLog<Storage: Disk> {
     }
 
     private mutating func beginSegment(at level: FeatureLevel) throws(AppendOnlyLogError) {
+        trimPreparedSpace()
         let preamble = KeySegment.preamble(version: settings.versions.version(at: level))
         let segment = AppendOnlyLogPart(
             firstNumber: nextNumber, byteCount: KeySegment.preambleByteCount)
@@ -239,6 +257,34 @@ package struct AppendOnlyLog<Storage: Disk> {
         position += segment.byteCount
         hasNewNames = true
         noteDirty(segment.name)
+    }
+
+    // MARK: Prepared space
+
+    /// Appends one piece of zeros to the last segment, if any is due. The next flush includes it.
+    ///
+    /// - Returns: Its size, or 0. After a failure, records are appended as if none had been due.
+    mutating func prepareSpace() -> Int {
+        guard level >= PreparedSpace.level, index.flushesFirst, !isBaseUnderWay,
+            let last = segments.last,
+            let piece = prepared.takePiece(behind: last.byteCount, upTo: settings.segmentByteLimit)
+        else { return 0 }
+        do throws(DiskError) {
+            let zeros = [UInt8](repeating: 0, count: piece.count)
+            try disk.write(zeros, to: last.name, at: piece.lowerBound)
+            return piece.count
+        } catch {
+            trimPreparedSpace()
+            return 0
+        }
+    }
+
+    /// Gives the unused zeros back to the file system.
+    mutating func trimPreparedSpace() {
+        defer { prepared.reset() }
+        guard let last = segments.last, prepared.end > last.byteCount else { return }
+        // Zeros that stay, also after a power cut, do no harm. The next start removes them.
+        try? disk.truncate(last.name, to: last.byteCount)
     }
 
     // MARK: Flushing
@@ -255,6 +301,7 @@ package struct AppendOnlyLog<Storage: Disk> {
             hasNewNames = false
             unflushedByteCount = 0
         }
+        prepared.noteFlush(of: unflushedByteCount, endingAt: segments.last?.byteCount ?? 0)
         isCheckpointDirty = !withCheckpoint
         // Recovery removes an unfinished copy, so the checkpoint ends before it.
         let end = bases.unfinished?.first.number ?? nextNumber

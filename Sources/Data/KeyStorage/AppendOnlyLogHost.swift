@@ -120,10 +120,19 @@ extension AppendOnlyLogHost {
         write(isRetry: true)
     }
 
+    /// Writes zeros ahead of the records, if they are due. Call it when a flush has released its
+    /// replies. It takes the lock for each piece, so that records can be written in between.
+    ///
+    /// - Parameter hasTime: Whether another piece may follow.
+    package func prepareSpace(while hasTime: () -> Bool = { true }) {
+        while withWriter({ $0.prepareSpace() }), hasTime() {}
+    }
+
     /// Writes and flushes everything for the last time. No flush may be under way.
     ///
     /// - Returns: Bytes of effects that the disk has refused, and that are lost now.
     package func flushForStop() -> UInt64 {
+        withWriter { $0.trimPreparedSpace() }
         tick()
         if let flush = beginFlush() { complete(flush) }
         let offset = journal.withBacklog { $0.end }

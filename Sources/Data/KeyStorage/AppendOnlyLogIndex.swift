@@ -58,6 +58,8 @@ struct AppendOnlyLogIndex: Sendable {
     /// Whether a record has said what the offsets are. Until then they count from 0.
     private var knowsOffsets: Bool
     private var hasBreak = false
+    /// Whether the last position says that effects are flushed before they are acknowledged.
+    private(set) var flushesFirst = false
 
     /// Oldest first.
     private var kept: [KeptSegment] = []
@@ -101,6 +103,7 @@ struct AppendOnlyLogIndex: Sendable {
         }
         if isRestart || offset != end { noteBreak() }
         history = position?.histories?.current
+        flushesFirst = position?.writer?.flushesFirst ?? false
         end = offset
         knowsOffsets = true
     }

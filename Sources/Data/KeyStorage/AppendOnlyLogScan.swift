@@ -7,6 +7,8 @@ struct AppendOnlyLogScan {
     private(set) var segments: [AppendOnlyLogPart] = []
     /// Files behind the end of the log, which a crash or an unfinished copy has left.
     private(set) var surplus: [String] = []
+    /// The segments whose records are followed by zeros, and by nothing else.
+    private(set) var padded: [AppendOnlyLogPart] = []
     private(set) var nextNumber: UInt64 = 1
     private(set) var position = 0
     private(set) var bases = AppendOnlyLogBases()
@@ -51,6 +53,9 @@ struct AppendOnlyLogScan {
             rest.removeFirst()
         }
         isTorn = !rest.isEmpty
+        // Only a writer that flushes first prepares space. Behind another one, zeros may stand for
+        // acknowledged records that the kernel has dropped.
+        if !isTorn, !index.flushesFirst, let last = paddedEnd { noteTornEnd(of: last) }
         // `walk` has kept the first of these files if a part of it counts.
         surplus = rest.filter { $0 != segments.last?.firstNumber }.map { KeySegment.name($0) }
         damage = try findDamage(before: rest, on: disk)
@@ -68,6 +73,16 @@ struct AppendOnlyLogScan {
             dropUnfinishedCopy()
         }
         index.adopt(kept)
+    }
+
+    /// The last segment, if zeros follow its records.
+    private var paddedEnd: AppendOnlyLogPart? {
+        padded.last?.firstNumber == segments.last?.firstNumber ? padded.last : nil
+    }
+
+    private mutating func noteTornEnd(of segment: AppendOnlyLogPart) {
+        isTorn = true
+        repair = "\(segment.name) was truncated at byte \(segment.byteCount)"
     }
 
     /// Whether the log had a checkpoint that is missing or damaged now. Any record behind the last
@@ -139,10 +154,17 @@ struct AppendOnlyLogScan {
                 isNext = true
             }
             guard isNext else {
-                repair = "\(name) was truncated at byte \(offset)"
-                segments.append(AppendOnlyLogPart(firstNumber: firstNumber, byteCount: offset))
+                let segment = AppendOnlyLogPart(firstNumber: firstNumber, byteCount: offset)
+                segments.append(segment)
                 position = before + offset
-                return false
+                guard try reader.hasOnlyZeros(from: offset) else {
+                    noteTornEnd(of: segment)
+                    return false
+                }
+                // If the zeros have replaced flushed records, `findDamage` notices the gap.
+                padded.append(segment)
+                progress.didRead(reader.byteCount - offset)
+                return true
             }
             if firstUnflushed == nil, nextNumber > checkpoint?.flushed ?? 0 {
                 firstUnflushed = mark
@@ -166,10 +188,11 @@ struct AppendOnlyLogScan {
         guard isProven || isCheckpointLost && isTorn else { return nil }
         guard let number = rest.first, number <= nextNumber else {
             guard let last = segments.last else { return .missing(before: nil) }
+            let fault = paddedEnd == nil ? "is truncated" : "was overwritten with zeros"
             return .damaged(
                 file: last.name, offset: last.byteCount,
                 why: """
-                    the file is truncated or the next file is gone, so fsynced records from \
+                    the file \(fault) or the next file is gone, so fsynced records from \
                     \(nextNumber) onward are missing
                     """)
         }

@@ -260,7 +260,22 @@ package struct AppendOnlyLogWriter<Storage: Disk> {
         budget = KeyDiskBudget(
             space, for: log, keyByteCount: keyByteCount, expansion: expansion,
             isFreeing: isRemoving, isRequested: isBaseRequested, settings)
+        if !budget.mayPrepare { trimPreparedSpace() }
         updateState()
+    }
+
+    /// - Returns: Whether it has written a piece of zeros. More may be due then.
+    mutating func prepareSpace() -> Bool {
+        guard state.flushesFirst, budget.mayPrepare, stall == nil, !isReloading else {
+            return false
+        }
+        let byteCount = log.prepareSpace()
+        budget.freeByteCount -= byteCount
+        return byteCount > 0
+    }
+
+    mutating func trimPreparedSpace() {
+        if !isReloading { log.trimPreparedSpace() }
     }
 
     /// The next check of the space lets a base begin, even if it frees little.

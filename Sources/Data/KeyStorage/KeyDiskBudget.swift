@@ -25,6 +25,8 @@ struct KeyDiskBudget: Sendable {
     var mayRewrite: Bool
     /// Whether a base is needed and does not fit.
     var isRewriteBlocked = false
+    /// Whether zeros may be written ahead of the records. They go long before the slack ends.
+    var mayPrepare = false
 
     /// The Raft log refuses changes below its reserve, and needs some bytes above it.
     static func freeByteCount(of space: DiskSpace) -> Int {
@@ -84,6 +86,7 @@ struct KeyDiskBudget: Sendable {
         checkByteCount = settings.checkInterval
         let isDue = isRequested || log.needsBase(for: expansion * keyByteCount)
         mayRewrite = isUnderWay || mayBegin && isDue
+        mayPrepare = true
         guard let space else { return }
 
         let free = Self.freeByteCount(of: space)
@@ -99,6 +102,7 @@ struct KeyDiskBudget: Sendable {
         let margin = Self.margin(for: keyByteCount, in: space)
         mayRewrite = isWanted && free >= needed + (isUnderWay ? margin * 3 / 4 : margin)
         isRewriteBlocked = isWanted && !mayRewrite
+        mayPrepare = slack >= 32 * settings.preparedByteLimit
         freeByteCount = free
         // Consumers leave the room for a rewrite, which frees their records, unless that is gone.
         let consumerRoom = (free < needed ? free : slack + reserve) - reserve / 2

@@ -3,6 +3,7 @@ import EmberCluster
 import ShardReplication
 
 // A segment is a file of the log: "EMBRKEYS" (8 bytes), format version (4), zeros (4), and records.
+// Zeros may follow the records (PreparedSpace.swift). No record begins with a head of zeros.
 // Its name has the number of its first record in hexadecimal, so names sort as segments follow.
 // Its version follows the cluster's feature level when it begins (`FormatVersions.keyLog`).
 // The version has no checksum. So records of a later version must fail the checksum of this one.
@@ -128,11 +129,23 @@ struct KeySegmentReader<Storage: Disk> {
         window = known.isEmpty ? more : known + more
     }
 
-    /// Whether the end of the file follows, or another record seems to.
+    /// Whether the file has nothing but zeros from this offset on.
+    func hasOnlyZeros(from start: Int) throws(AppendOnlyLogError) -> Bool {
+        for offset in stride(from: start, to: byteCount, by: Self.windowByteCount) {
+            let bytes = try onDisk { () throws(DiskError) in
+                try disk.read(name, from: offset, count: Self.windowByteCount)
+            }
+            guard bytes.allSatisfy({ $0 == 0 }) else { return false }
+        }
+        return true
+    }
+
+    /// Whether the end of the file follows, or zeros or another record seem to.
     private func isFollowed(_ record: KeyRecord, _ bytes: UnsafeRawBufferPointer) -> Bool {
         let rest = UnsafeRawBufferPointer(rebasing: bytes[record.byteCount...])
         guard rest.count >= KeyRecord.headByteCount else { return true }
         return KeyRecord(rest, byteLimit: .max)?.number == record.number + 1
+            || rest.prefix(KeyRecord.headByteCount).allSatisfy { $0 == 0 }
     }
 
     /// Whether an intact record behind the position says that record `number` was flushed. Tries

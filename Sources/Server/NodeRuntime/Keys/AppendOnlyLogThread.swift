@@ -234,6 +234,9 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
             flushBegan.store(NodeClock.now().nanoseconds, ordering: .relaxed)
             complete(flush)
             flushBegan.store(0, ordering: .relaxed)
+            // The next flush waits meanwhile, so a disk with slow writes gets fewer zeros.
+            let deadline = NodeClock.now().advanced(by: .milliseconds(2))
+            prepareSpace { NodeClock.now() < deadline }
         }
     }
 

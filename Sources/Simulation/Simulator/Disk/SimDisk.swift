@@ -17,6 +17,11 @@ package final class SimDisk: Disk {
         /// Sectors that a failed flush dropped: they seem written, and later flushes pass over them
         /// until they are written again. Linux does this.
         var dropped: Set<Int> = []
+
+        /// The flushed bytes without the zeros at their end, which may be prepared space.
+        var flushedByteCount: Int {
+            min(cached.count, durable.lastIndex { $0 != 0 }.map { $0 + 1 } ?? 0)
+        }
     }
 
     private enum NameChange {
@@ -177,30 +182,31 @@ package final class SimDisk: Disk {
         return (name, offset)
     }
 
-    /// Flips one flushed bit of a segment of keys, or cuts the segment there.
+    /// Flips one flushed bit of a segment of keys, or cuts or zeroes the segment from there on.
     ///
     /// - Returns: A description of the location; nil when there is nothing to damage.
     func damageSegment(using generator: inout SplitMix64) -> String? {
         let candidates = names.keys.sorted().filter { name in
-            name.hasPrefix("keys-")
-                && names[name].map { min($0.durable.count, $0.cached.count) } ?? 0 > 0
+            name.hasPrefix("keys-") && names[name]?.flushedByteCount ?? 0 > 0
         }
         guard !candidates.isEmpty else { return nil }
         // The end of the log is the location that most resembles a torn write.
         let name =
             generator.chance(500) ? candidates[candidates.count - 1] : generator.pick(candidates)
         guard let file = names[name] else { return nil }
-        let offset = generator.below(min(file.durable.count, file.cached.count))
-        guard generator.chance(300) else {
+        let offset = generator.below(file.flushedByteCount)
+        guard generator.chance(400) else {
             // A bit of the format's version would name a later one.
             file.durable[offset] ^= offset == 8 ? 1 : 1 << UInt8(generator.below(8))
             file.cached[offset] = file.durable[offset]
             return "\(name) at \(offset)"
         }
-        byteCount -= file.cached.count - offset
-        file.cached.removeSubrange(offset...)
+        let count = file.cached.count - offset
+        let isZeroed = generator.chance(500)
+        file.cached.replaceSubrange(offset..., with: repeatElement(0, count: isZeroed ? count : 0))
         file.durable = file.cached
-        return "\(name) cut at \(offset)"
+        if !isZeroed { byteCount -= count }
+        return "\(name) \(isZeroed ? "zeroed" : "cut") at \(offset)"
     }
 
     func removeAll() {

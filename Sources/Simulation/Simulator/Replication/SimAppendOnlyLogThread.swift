@@ -34,7 +34,8 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
     private var copyCount = 0
     /// The time of the last write that has blocked its thread.
     private(set) var slowWrite: Range<Int64>?
-    /// The size of each file when the last completed flush began; nil before the first one.
+    /// The size of each file without its prepared space, when the last completed flush began; nil
+    /// before the first one.
     private(set) var flushedSizes: [String: Int]?
     private var flushingSizes: [String: Int] = [:]
     /// A base of few keys is whole before a flush ends. One of many takes seconds.
@@ -46,6 +47,8 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         settings.versions = FormatVersions.keyLog.known(at: node.highestLevel)
         settings.segmentByteLimit = 4_000
         settings.baseByteLimit = 10_000
+        settings.preparedByteLimit = 2_048
+        settings.pageByteCount = 512
         return settings
     }
 
@@ -222,7 +225,7 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         // A stalled writer has not got the latest effects.
         let covers = store.histories == nil ? 0 : admission.isStalled ? flushedTime : world.time
         flush = (work, world.time, covers)
-        flushingSizes = disk.sizes
+        flushingSizes = disk.sizes.merging(writer.log.recordEnds) { $1 }
         flushNumber += 1
         return true
     }
@@ -234,6 +237,7 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         guard process != nil else { return }
         flushedTime = covers
         flushedSizes = flushingSizes
+        prepareSpace()
     }
 
     /// When the flush began that is under way.
