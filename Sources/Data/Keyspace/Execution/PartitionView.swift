@@ -95,6 +95,14 @@ struct PartitionView: ~Copyable {
         partition.put(value, of: key, in: slot)
     }
 
+    /// Like ``put(_:of:in:)``, for a string that `fill` writes while the old value is still there.
+    mutating func putString(
+        count: Int, of key: UnsafeRawBufferPointer, in slot: HashSlot,
+        fill: (UnsafeMutableRawBufferPointer) -> Void
+    ) -> Entry {
+        partition.putString(count: count, of: key, in: slot, fill: fill)
+    }
+
     /// Sets the key's value to a string, making the key if need be. The expiry stays as it is.
     @inline(__always) @discardableResult
     mutating func setValue(

@@ -17,7 +17,6 @@ extension StorePartition {
         _ value: StoredValue, of key: UnsafeRawBufferPointer, in slot: HashSlot
     ) -> Entry {
         let hash = hash(of: key)
-        let tableIndex = layout.tableIndex(of: slot)
         let entry: Entry
         switch value {
         case .packed(let type, let bytes):
@@ -30,7 +29,23 @@ extension StorePartition {
             entry.setObject(object)
             context.changeSeed()
         }
-        if let old = contents.tables[tableIndex].find(key, hash: hash)?.entry {
+        return put(entry)
+    }
+
+    mutating func putString(
+        count: Int, of key: UnsafeRawBufferPointer, in slot: HashSlot,
+        fill: (UnsafeMutableRawBufferPointer) -> Void
+    ) -> Entry {
+        let entry = Entry.make(
+            key: key, hash: hash(of: key), slot: slot.rawValue, valueBytes: count)
+        entry.valueCount = count
+        fill(UnsafeMutableRawBufferPointer(start: entry.valueBase, count: count))
+        return put(entry)
+    }
+
+    private mutating func put(_ entry: Entry) -> Entry {
+        let tableIndex = tableIndex(of: entry)
+        if let old = contents.tables[tableIndex].find(entry.key, hash: entry.hash)?.entry {
             willChange(old)
             removeExpiry(of: old)
             if old.type == .hash { forgetExpiries(of: old) }

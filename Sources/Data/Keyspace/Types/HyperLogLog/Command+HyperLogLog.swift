@@ -35,16 +35,16 @@ extension Command {
 /// Adds the same elements to plain registers and to a value that begins sparse and becomes dense.
 /// Both must give the same count, within six standard errors of the truth. Takes a millisecond.
 private func selfTest(into reply: inout ReplyWriter) {
-    var registers = [UInt8](repeating: 0, count: HyperLogLog.registerCount)
+    var registers = HyperLogLogRegisters()
     var editor = try? HyperLogLogEditor(nil, sparseByteLimit: 512)
     var checkpoint = 1
     for number in 1...10_000 {
         let register = withUnsafeBytes(of: number.littleEndian) { HyperLogLog.register(for: $0) }
-        registers[register.index] = max(registers[register.index], register.value)
+        registers.raise(register)
         _ = try? editor?.raise(register)
         guard number == checkpoint else { continue }
         checkpoint *= 10
-        let count = HyperLogLog.count(of: registers)
+        let count = registers.count()
         guard editor?.bytes.withUnsafeBytes({ HyperLogLog($0)?.count() }) == count,
             abs(Double(count) - Double(number)) <= 1 + 0.05 * Double(number)
         else { return reply.error(text: "TESTFAILED \(number) elements have a wrong count") }

@@ -45,24 +45,11 @@ struct HyperLogLog {
         return count.littleEndian >= 0 ? count.littleEndian : nil
     }
 
-    /// Calls `body` with each run of equal registers.
+    /// Calls `body` with each run of a sparse value.
     ///
     /// - Returns: False if the runs do not cover exactly all registers.
     @inline(__always)
-    func forEachRun(_ body: (_ registers: Range<Int>, _ value: UInt8) -> Void) -> Bool {
-        if isDense {
-            // Three bytes hold four registers.
-            for group in 0..<Self.registerCount / 4 {
-                let offset = Self.headerByteCount &+ group &* 3 &- 1
-                var bits = bytes.loadUnaligned(fromByteOffset: offset, as: UInt32.self).littleEndian
-                bits &>>= 8
-                for index in group &* 4..<group &* 4 &+ 4 {
-                    body(index..<index &+ 1, UInt8(truncatingIfNeeded: bits) & 63)
-                    bits &>>= 6
-                }
-            }
-            return true
-        }
+    func forEachSparseRun(_ body: (_ registers: Range<Int>, _ value: UInt8) -> Void) -> Bool {
         var offset = Self.headerByteCount
         var start = 0
         while let run = SparseRun(bytes, at: offset), start + run.count <= Self.registerCount {
@@ -73,14 +60,10 @@ struct HyperLogLog {
         return offset == bytes.count && start == Self.registerCount
     }
 
-    /// Raises each of the registers to its value here. False if this value is corrupt.
-    func merge(into registers: inout [UInt8]) -> Bool {
-        registers.withUnsafeMutableBufferPointer { registers in
-            forEachRun { run, value in
-                guard value > 0 else { return }
-                for index in run { registers[index] = max(registers[index], value) }
-            }
-        }
+    /// Nil if the value is corrupt.
+    var registers: HyperLogLogRegisters? {
+        var registers = HyperLogLogRegisters()
+        return registers.merge(self) ? registers : nil
     }
 
     // MARK: Elements
@@ -132,23 +115,18 @@ struct HyperLogLog {
 
     /// The estimated number of elements; nil if the value is corrupt.
     func count() -> Int64? {
+        guard !isDense else { return registers?.count() }
         var histogram = [Int](repeating: 0, count: 64)
         let isValid = histogram.withUnsafeMutableBufferPointer { histogram in
-            forEachRun { run, value in histogram[Int(value)] &+= run.count }
+            forEachSparseRun { run, value in histogram[Int(value)] &+= run.count }
         }
         return isValid ? Self.estimate(histogram) : nil
-    }
-
-    static func count(of registers: [UInt8]) -> Int64 {
-        var histogram = [Int](repeating: 0, count: 64)
-        for value in registers { histogram[Int(value)] &+= 1 }
-        return estimate(histogram)
     }
 
     /// Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (2017),
     /// algorithm 6. Registers that no elements can give may have no finite estimate. Redis answers
     /// `Int64.min` then.
-    private static func estimate(_ histogram: [Int]) -> Int64 {
+    static func estimate(_ histogram: [Int]) -> Int64 {
         let total = Double(registerCount)
         let rankBits = 64 - indexBits
         var sum = total * tau((total - Double(histogram[rankBits + 1])) / total)
@@ -225,6 +203,30 @@ struct SparseRun {
         self.value = value
         self.count = count
         byteCount = count > 64 ? 2 : min(count, 1)
+    }
+
+    /// Adds up the runs in eight bytes that begin with a run, without a branch for each of them.
+    /// A run of two bytes that begins in the last byte is left out.
+    ///
+    /// - Returns: Nil if three neighbours look like the start of a long run, which is rare.
+    @inline(__always)
+    static func sum(inWord word: UInt64) -> (count: Int, byteCount: Int)? {
+        // These flags are the lowest bit of each byte.
+        let flags: UInt64 = 0x0101_0101_0101_0101
+        let looksLong = (word & ~(word >> 1)) >> 6 & flags
+        guard looksLong & (looksLong << 8) & (looksLong << 16) == 0 else { return nil }
+        let isLong = looksLong & ~(looksLong << 8)
+        let isSecond = isLong << 8
+        let hasValue = word >> 7 & flags & ~isSecond
+        let isLeftOut = isLong & 1 << 56
+        // Each run counts one more than its bits say.
+        let runCount = ((flags & ~isSecond & ~isLeftOut) &* flags) >> 56
+        let low = word & ~(isLong &* 0xFF) & ~(hasValue &* 0xFC)
+        let high = word & ((isLong & ~isLeftOut) &* 0x3F)
+        let evenBytes: UInt64 = 0x00FF_00FF_00FF_00FF
+        let lowSum = (((low & evenBytes) &+ (low >> 8 & evenBytes)) &* 0x0001_0001_0001_0001) >> 48
+        let highSum = (high &* flags) >> 56
+        return (Int(runCount &+ lowSum &+ highSum << 8), isLeftOut == 0 ? 8 : 7)
     }
 
     /// Returns the end of the bytes.

@@ -11,6 +11,17 @@ struct HyperLogLogEditor {
     private(set) var bytes: [UInt8]
     /// A sparse value becomes dense when it would grow beyond this.
     private let sparseByteLimit: Int
+    /// The run in front of the last register that was searched. No change has moved its start, so
+    /// the search for a later register begins here. A merge then walks the value once.
+    private var resumption = Position.first
+
+    /// The start of a sparse run.
+    private struct Position {
+        static let first = Position(offset: HyperLogLog.headerByteCount, register: 0)
+
+        var offset: Int
+        var register: Int
+    }
 
     /// - Parameter old: Nil begins an empty value.
     init(_ old: HyperLogLog?, sparseByteLimit: Int) throws(Corrupt) {
@@ -37,24 +48,17 @@ struct HyperLogLogEditor {
 
     mutating func makeDense() throws(Corrupt) {
         guard !isDense else { return }
-        var dense = Array(bytes[..<HyperLogLog.headerByteCount])
-        dense[4] = 0
-        dense += repeatElement(0, count: HyperLogLog.denseByteCount - dense.count)
-        let isValid = bytes.withUnsafeBytes { sparse in
-            dense.withUnsafeMutableBytes { dense in
-                HyperLogLog(sparse)!.forEachRun { run, value in
-                    guard value > 0 else { return }
-                    for index in run {
-                        Self.raiseDense(.init(index: index, value: value), in: dense)
-                    }
-                }
-            }
+        guard let registers = bytes.withUnsafeBytes({ HyperLogLog($0)?.registers }) else {
+            throw Corrupt()
         }
-        guard isValid else { throw Corrupt() }
-        bytes = dense
+        makeDense(with: registers)
     }
 
-    @discardableResult
+    /// Replaces all registers.
+    mutating func makeDense(with registers: HyperLogLogRegisters) {
+        bytes = registers.denseBytes(header: bytes[..<HyperLogLog.headerByteCount])
+    }
+
     private static func raiseDense(
         _ register: HyperLogLog.Register, in bytes: UnsafeMutableRawBufferPointer
     ) -> Bool {
@@ -67,11 +71,11 @@ struct HyperLogLogEditor {
 
     /// Nil if the value would become too long.
     private mutating func raiseSparse(_ register: HyperLogLog.Register) throws(Corrupt) -> Bool? {
-        guard let (run, start, offset, previous) = findRun(of: register.index) else {
-            throw Corrupt()
-        }
+        guard let (run, position, previous) = findRun(of: register.index) else { throw Corrupt() }
+        resumption = previous
+        let offset = position.offset
         guard register.value > run.value else { return false }
-        let before = SparseRun(value: run.value, count: register.index - start)
+        let before = SparseRun(value: run.value, count: register.index - position.register)
         let after = SparseRun(value: run.value, count: run.count - before.count - 1)
         let growth = before.byteCount + 1 + after.byteCount - run.byteCount
         guard growth <= 0 || bytes.count + growth <= sparseByteLimit else { return nil }
@@ -80,24 +84,45 @@ struct HyperLogLogEditor {
         var end = before.write(to: &bytes, at: offset)
         end = SparseRun(value: register.value, count: 1).write(to: &bytes, at: end)
         _ = after.write(to: &bytes, at: end)
-        joinRuns(from: previous)
+        joinRuns(from: previous.offset)
         return true
     }
 
-    /// The run with the register, its first register, its offset, and the offset of the run before.
-    private func findRun(of index: Int) -> (SparseRun, Int, Int, Int)? {
+    /// The run with the register, its position, and the position of the run before.
+    private func findRun(of index: Int) -> (SparseRun, Position, Position)? {
         bytes.withUnsafeBytes { bytes in
-            var start = 0
-            var offset = HyperLogLog.headerByteCount
-            var previous = offset
-            while let run = SparseRun(bytes, at: offset) {
-                if index < start &+ run.count { return (run, start, offset, previous) }
-                start &+= run.count
-                previous = offset
-                offset &+= run.byteCount
+            let resumedEnd = SparseRun(bytes, at: resumption.offset).map {
+                resumption.register + $0.count
+            }
+            let start = index >= resumedEnd ?? .max ? resumption : .first
+            var position = Self.approach(index, in: bytes, from: start)
+            var previous = position
+            while let run = SparseRun(bytes, at: position.offset) {
+                if index < position.register &+ run.count { return (run, position, previous) }
+                previous = position
+                position.register &+= run.count
+                position.offset &+= run.byteCount
             }
             return nil
         }
+    }
+
+    /// Skips eight bytes a step. Returns `start`, or a later run that ends before the register.
+    private static func approach(
+        _ index: Int, in bytes: UnsafeRawBufferPointer, from start: Position
+    ) -> Position {
+        var passed = start
+        var next = start
+        while next.offset &+ 8 <= bytes.count {
+            let word = bytes.loadUnaligned(fromByteOffset: next.offset, as: UInt64.self)
+            guard let sum = SparseRun.sum(inWord: word.littleEndian),
+                next.register &+ sum.count <= index
+            else { break }
+            passed = next
+            next.register &+= sum.count
+            next.offset &+= sum.byteCount
+        }
+        return passed
     }
 
     /// Joins neighbours with the same value, in five steps.

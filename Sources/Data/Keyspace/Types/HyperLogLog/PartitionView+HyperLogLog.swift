@@ -17,14 +17,10 @@ extension PartitionView {
             var editor = try editor(at: lookup, call)
             var isChanged = lookup.entry == nil
             // Each search walks a sparse value. So a long request remembers what it has raised.
-            let isLong = call.arguments.count > 64
-            var raised = isLong ? [UInt8](repeating: 0, count: HyperLogLog.registerCount) : []
+            var raised = call.arguments.count > 64 ? HyperLogLogRegisters() : nil
             for position in 2..<call.arguments.count {
                 let register = HyperLogLog.register(for: call.arguments[position])
-                if isLong {
-                    guard register.value > raised[register.index] else { continue }
-                    raised[register.index] = register.value
-                }
+                guard raised?.raise(register) ?? true else { continue }
                 if try editor.raise(register) { isChanged = true }
             }
             if isChanged {
@@ -62,7 +58,7 @@ extension PartitionView {
     mutating func pfcount(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard call.arguments.count == 2 else {
             guard let union = union(call, into: &reply) else { return }
-            return reply.integer(HyperLogLog.count(of: union.registers))
+            return reply.integer(union.registers.count())
         }
         guard let lookup = findHyperLogLog(call, 1, into: &reply) else { return }
         guard let entry = lookup.entry, let value = HyperLogLog(entry.value) else {
@@ -99,9 +95,11 @@ extension PartitionView {
         let lookup = find(call, 1)
         do {
             var editor = try editor(at: lookup, call)
-            if union.hasDense { try editor.makeDense() }
-            for (index, value) in union.registers.enumerated() where value > 0 {
-                try editor.raise(.init(index: index, value: value))
+            // The union includes the destination.
+            if union.hasDense {
+                editor.makeDense(with: union.registers)
+            } else {
+                try union.registers.forEachRaised { try editor.raise($0) }
             }
             editor.invalidateCount()
             let growth = editor.bytes.count - (lookup.entry?.valueCount ?? 0)
@@ -116,8 +114,8 @@ extension PartitionView {
     /// The highest value of each register among all keys of the request.
     private mutating func union(
         _ call: KeyspaceCall, into reply: inout ReplyWriter
-    ) -> (registers: [UInt8], hasDense: Bool)? {
-        var registers = [UInt8](repeating: 0, count: HyperLogLog.registerCount)
+    ) -> (registers: HyperLogLogRegisters, hasDense: Bool)? {
+        var registers = HyperLogLogRegisters()
         var hasDense = false
         var seen: Set<UnsafeMutableRawPointer> = []
         for position in 1..<call.arguments.count {
@@ -126,7 +124,7 @@ extension PartitionView {
             guard let entry = lookup.entry, let value = HyperLogLog(entry.value),
                 seen.insert(entry.base).inserted
             else { continue }
-            guard value.merge(into: &registers) else {
+            guard registers.merge(value) else {
                 refuseCorrupt(into: &reply)
                 return nil
             }
@@ -156,7 +154,7 @@ extension PartitionView {
         } else if equalsIgnoringCase(name, "getreg") {
             guard let dense = makeDense(at: lookup, call, into: &reply) else { return }
             reply.array(HyperLogLog.registerCount)
-            _ = dense.forEachRun { _, value in reply.integer(Int(value)) }
+            dense.registers?.forEachValue { reply.integer(Int($0)) }
         } else {
             let quoted = String(decoding: name.prefix(128), as: UTF8.self)
             reply.error(text: "ERR Unknown PFDEBUG subcommand '\(quoted)'")

@@ -1,3 +1,5 @@
+import CNumbers
+
 /// A string as a row of bits. Bit 0 is the highest bit of the first byte, and all bits behind the
 /// end are 0.
 struct Bitmap {
@@ -17,9 +19,9 @@ struct Bitmap {
     /// The number of ones in a range within the bitmap.
     func countOnes(in range: Range<Int>) -> Int {
         let (head, words, tail) = split(range)
-        var count = ones(in: head).nonzeroBitCount + ones(in: tail).nonzeroBitCount
-        for index in words { count &+= word(index).nonzeroBitCount }
-        return count
+        let count = ones(in: head).nonzeroBitCount + ones(in: tail).nonzeroBitCount
+        guard !words.isEmpty else { return count }
+        return count + ember_count_ones(bytes.baseAddress! + 8 * words.lowerBound, words.count)
     }
 
     /// The position of the first such bit in a range within the bitmap.
@@ -32,8 +34,21 @@ struct Bitmap {
             return found < part.count ? part.lowerBound + found : nil
         }
         if let found = search(head) { return found }
-        guard let index = words.first(where: { word($0) != other }) else { return search(tail) }
+        guard let index = firstWord(unlike: other, in: words) else { return search(tail) }
         return search(index * 64..<index * 64 + 64)
+    }
+
+    private func firstWord(unlike other: UInt64, in words: Range<Int>) -> Int? {
+        // A loop without an exit becomes vector code.
+        let blockWords = 32
+        var start = words.lowerBound
+        while start &+ blockWords <= words.upperBound {
+            var difference: UInt64 = 0
+            for index in 0..<blockWords { difference |= word(start &+ index) ^ other }
+            guard difference == 0 else { break }
+            start &+= blockWords
+        }
+        return (start..<words.upperBound).first { word($0) != other }
     }
 
     /// The whole words of a range, and the bits before and behind them.
@@ -50,7 +65,8 @@ struct Bitmap {
     }
 
     private func word(_ index: Int) -> UInt64 {
-        bytes.loadUnaligned(fromByteOffset: index &* 8, as: UInt64.self)
+        bytes.baseAddress.unsafelyUnwrapped.loadUnaligned(
+            fromByteOffset: index &* 8, as: UInt64.self)
     }
 
     fileprivate func load(_ span: Span) -> UInt128 {

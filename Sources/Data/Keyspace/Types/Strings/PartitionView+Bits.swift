@@ -1,3 +1,4 @@
+import CNumbers
 import RESPCodec
 
 extension PartitionView {
@@ -81,11 +82,17 @@ extension PartitionView {
         }
         let count = sources.reduce(0) { max($0, $1.count) }
         guard admitGrowth(count, call, into: &reply) else { return }
-        let result =
-            count > 0 ? StoredValue.packed(.string, operation.combine(sources, count: count)) : nil
-        let entry = storeResult(
-            result, count: count, call, at: 2, event: (.string, "set"), into: &reply)
-        if entry != nil { propagate(call) }
+        let old = find(call, 2).entry
+        reply.integer(count)
+        guard count > 0 else {
+            if let old { delete(old) }
+            return
+        }
+        let entry = putString(count: count, of: call.arguments[2], in: call.slot) {
+            operation.combine(sources, into: $0)
+        }
+        notify(.string, "set", entry.key)
+        propagate(call)
     }
 }
 
@@ -101,22 +108,31 @@ private enum BitOperation {
     }
 
     /// Shorter sources count as padded with zeros.
-    func combine(_ sources: [UnsafeRawBufferPointer], count: Int) -> [UInt8] {
-        var result = [UInt8](repeating: self == .and || self == .not ? 0xFF : 0, count: count)
-        result.withUnsafeMutableBytes { result in
-            var end = count
-            for source in distinct(sources) {
-                switch self {
-                case .or: for index in source.indices { result[index] |= source[index] }
-                case .xor, .not: for index in source.indices { result[index] ^= source[index] }
-                case .and:
-                    for index in source.indices { result[index] &= source[index] }
-                    end = min(end, source.count)
-                }
-            }
-            for index in end..<count { result[index] = 0 }
+    func combine(_ sources: [UnsafeRawBufferPointer], into result: UnsafeMutableRawBufferPointer) {
+        let sources = distinct(sources).sorted { $0.count > $1.count }
+        let target = result.baseAddress!
+        // All bytes from here on are zeros.
+        let end = (self == .and ? sources.last : sources.first)?.count ?? 0
+        (target + end).initializeMemory(as: UInt8.self, repeating: 0, count: result.count - end)
+        guard end > 0, let longest = sources[0].baseAddress else { return }
+        guard self != .not else { return ember_combine_bits(code, target, longest, longest, end) }
+        // The first pass reads two sources, so only the rest of the longest one is copied.
+        let shared = sources.count > 1 ? min(sources[1].count, end) : 0
+        (target + shared).copyMemory(from: longest + shared, byteCount: end - shared)
+        var left = longest
+        for source in sources.dropFirst() {
+            ember_combine_bits(code, target, left, source.baseAddress, min(source.count, end))
+            left = UnsafeRawPointer(target)
         }
-        return result
+    }
+
+    private var code: ember_bit_operation {
+        switch self {
+        case .and: EMBER_AND
+        case .or: EMBER_OR
+        case .xor: EMBER_XOR
+        case .not: EMBER_NOT
+        }
     }
 
     /// Leaves out repetitions, so that a short request cannot read a large value many times.
