@@ -36,7 +36,7 @@ private final class HeldExecutor: TaskExecutor {
     @Test func `every read runs on the thread for reads, and a change does not wait for it`()
         async throws
     {
-        let direct = ["getMetrics", "getIdentity", "getShardRDB"]
+        let direct = ["getMetrics", "getIdentity", "getShardRDB", "getKeySlot"]
         let reads = try Contract.load().operations.filter {
             $0.method == "GET" && $0.definition["x-ember-role"]?.string != "anybody"
                 && !direct.contains($0.id)
@@ -54,7 +54,11 @@ private final class HeldExecutor: TaskExecutor {
                     try await eventually("\(read.id) waits") { executor.heldCount > position }
                 }
                 #expect(try await api.send(Self.change).status == 200)
-                for path in ["/readyz", "/metrics", "/v1/cluster", "/v1/topology"] {
+                let unhindered = [
+                    "/readyz", "/metrics", "/v1/cluster", "/v1/topology", "/v1/slots",
+                    "/v1/keyslot?key=a",
+                ]
+                for path in unhindered {
                     #expect(try await api.send(.get(path)).status == 200, "\(path)")
                 }
                 executor.release()
@@ -85,7 +89,7 @@ private final class HeldExecutor: TaskExecutor {
             try await withThrowingTaskGroup(of: Int.self) { group in
                 defer { executor.release() }
                 for _ in 0..<50 {
-                    group.addTask { try await api.status(.get("/v1/slots"), as: "viewer") }
+                    group.addTask { try await api.status(.get("/v1/operations"), as: "viewer") }
                 }
                 try await api.waitForMetrics("ember_http_requests_suspended 50")
                 try await eventually { executor.heldCount > ReadQueue.width }
@@ -139,10 +143,10 @@ private final class HeldExecutor: TaskExecutor {
                     #expect(reply.status == 429, "\(role): \(request.target)")
                     #expect(reply.fields["retry-after"] == "1")
                 }
-                let short = role == "viewer" ? Request.get("/v1/slots") : Self.change
+                let short = role == "viewer" ? Request.get("/v1/operations") : Self.change
                 #expect(try await api.status(short, as: role) == 200, "\(role)")
             }
-            #expect(try await api.status(.get("/v1/slots"), as: "viewer") == 200)
+            #expect(try await api.status(.get("/v1/operations"), as: "viewer") == 200)
             #expect(try await api.status(Self.change, as: "operator") == 200)
             #expect(try await api.status(.delete("/v1/tokens/viewer"), as: "admin") == 200)
         }

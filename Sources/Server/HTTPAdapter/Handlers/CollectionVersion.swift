@@ -1,5 +1,6 @@
 import ClusterEngine
 import EmberCluster
+internal import Glibc
 import HTTPServer
 import HostSystem
 import RaftConsensus
@@ -52,10 +53,18 @@ extension CollectionVersion {
             if byte == UInt8(ascii: "\""), !isEscaped { isInText.toggle() }
             isEscaped = !isEscaped && byte == UInt8(ascii: "\\")
             guard byte == UInt8(ascii: ":"), !isInText else { continue }
-            let name = json[..<offset].dropLast()
-            isSkipped = volatileFields.contains { name.suffix($0.count).elementsEqual($0) }
+            isSkipped = isVolatile(nameEndingAt: offset - 1, in: json)
         }
         return digest
+    }
+
+    /// - Parameter end: The position of the name's closing quote.
+    private static func isVolatile(nameEndingAt end: Int, in json: UnsafeRawBufferPointer) -> Bool {
+        guard let start = json.baseAddress else { return false }
+        return volatileFields.contains { ending in
+            ending.count <= end && ending[ending.count - 1] == json[end - 1]
+                && memcmp(start + end - ending.count, ending, ending.count) == 0
+        }
     }
 }
 

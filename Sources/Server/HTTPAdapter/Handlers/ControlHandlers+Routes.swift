@@ -43,7 +43,12 @@ extension ControlHandlers {
             let versioned: Read = { request, reading throws(Problem) in
                 try read(request, reading).versioned(by: reading.view)
             }
-            prepared = { replies.plainResponse(at: row.path, versioned) }
+            let isStandalone = row.traits.contains(.standalone)
+            prepared = {
+                // This reply skips the layers below, and with them the check of membership.
+                guard isStandalone || service.view.membership == .member else { return nil }
+                return replies.plainResponse(at: row.path, versioned)
+            }
             handler = reading(versioned)
         case .change(let change, let subject, let accepted):
             body = accepted

@@ -40,6 +40,10 @@ final class ReadQueue: Sendable {
         var requestCount = 1
         var isStarted = false
         var isOverdue = false
+        /// Nil until the work has begun.
+        var turnEnd: ContinuousClock.Instant?
+        /// Ends the turn. It exists only if another run has had to wait.
+        var timer: Task<Void, any Error>?
 
         var isWaiting: Bool { !isStarted && requestCount > 0 }
     }
@@ -108,11 +112,7 @@ final class ReadQueue: Sendable {
             defer { self.remove(number, from: group) }
             for await _ in turn.stream {}
             if Task.isCancelled { return .failure(Problem(.deadlineExpired(isRead: true))) }
-            let timer = Task(executorPreference: self.executor) {
-                try await Task.sleep(for: self.turnLength)
-                self.endTurn(of: number, in: group)
-            }
-            defer { timer.cancel() }
+            self.beginTurn(of: number, in: group)
             do throws(Problem) { return .success(try await work()) } catch {
                 return .failure(error)
             }
@@ -123,6 +123,7 @@ final class ReadQueue: Sendable {
     /// Higher roles go first, because `emberctl` reads before it changes something.
     private func startNextRun(in group: Group) {
         let turn: AsyncStream<Never>.Continuation? = state.withLock { state in
+            defer { timeTurns(in: group, &state) }
             let runs = state.groups[group] ?? []
             let waiting = runs.indices.filter { runs[$0].isWaiting }
             let highest = waiting.compactMap { runs[$0].key.role }.max()
@@ -133,6 +134,29 @@ final class ReadQueue: Sendable {
             return runs[next].turn
         }
         turn?.finish()
+    }
+
+    private func beginTurn(of number: UInt64, in group: Group) {
+        state.withLock { state in
+            guard let index = state.groups[group]?.firstIndex(where: { $0.number == number })
+            else { return }
+            state.groups[group]?[index].turnEnd = .now + turnLength
+            timeTurns(in: group, &state)
+        }
+    }
+
+    /// The end of a turn matters only to a run that waits, and a timer costs as much as a small
+    /// read. So the runs get their timers when one waits.
+    private func timeTurns(in group: Group, _ state: inout State) {
+        guard let runs = state.groups[group], runs.contains(where: \.isWaiting) else { return }
+        for (index, run) in runs.enumerated() where run.timer == nil {
+            guard let end = run.turnEnd else { continue }
+            state.groups[group]?[index].timer = Task(executorPreference: executor) {
+                [number = run.number] in
+                try await Task.sleep(until: end)
+                self.endTurn(of: number, in: group)
+            }
+        }
     }
 
     private func endTurn(of number: UInt64, in group: Group) {
@@ -155,10 +179,13 @@ final class ReadQueue: Sendable {
     }
 
     private func remove(_ number: UInt64, from group: Group) {
-        state.withLock { state in
-            let rest = (state.groups[group] ?? []).filter { $0.number != number }
+        let timer = state.withLock { state in
+            let runs = state.groups[group] ?? []
+            let rest = runs.filter { $0.number != number }
             state.groups[group] = rest.isEmpty ? nil : rest
+            return runs.first { $0.number == number }?.timer
         }
+        timer?.cancel()
         startNextRun(in: group)
     }
 }

@@ -5,26 +5,47 @@ import EmberCluster
 import HTTPServer
 
 /// The position of an item in its list. No two items of a list may have the same.
+///
+/// Keys are bytes in lexicographic order. The first 16 are stored as two numbers, padded with
+/// zeros, so that a list of all slots needs no allocation for each key.
 struct PageKey: Comparable, Sendable {
-    let bytes: [UInt8]
+    /// The first of the numbers that it was made of.
+    let number: UInt64
+    private let second: UInt64
+    private let rest: [UInt8]
+    private let byteCount: Int
 
-    init(_ text: String) { bytes = Array(text.utf8) }
+    init(_ text: String) { self.init(bytes: Array(text.utf8)) }
+
+    init(_ number: UInt64) { self.init(number, 0, rest: [], byteCount: 8) }
 
     /// The first number counts most.
-    init(_ numbers: UInt64...) {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(8 * numbers.count)
-        for number in numbers { withUnsafeBytes(of: number.bigEndian) { bytes += $0 } }
-        self.bytes = bytes
+    init(_ first: UInt64, _ second: UInt64) { self.init(first, second, rest: [], byteCount: 16) }
+
+    init(bytes: [UInt8]) {
+        let padded = bytes + [UInt8](repeating: 0, count: 16)
+        self.init(
+            UInt64(bigEndianBytes: padded[..<8]), UInt64(bigEndianBytes: padded[8..<16]),
+            rest: Array(bytes.dropFirst(16)), byteCount: bytes.count)
     }
 
-    fileprivate init(bytes: [UInt8]) { self.bytes = bytes }
+    private init(_ number: UInt64, _ second: UInt64, rest: [UInt8], byteCount: Int) {
+        self.number = number
+        self.second = second
+        self.rest = rest
+        self.byteCount = byteCount
+    }
 
-    /// The first of the numbers that it was made of.
-    var number: UInt64 { UInt64(bigEndianBytes: bytes.prefix(8)) }
+    var bytes: [UInt8] {
+        let head = [number, second].flatMap { withUnsafeBytes(of: $0.bigEndian, [UInt8].init) }
+        return Array(head.prefix(byteCount)) + rest
+    }
 
     static func < (left: PageKey, right: PageKey) -> Bool {
-        left.bytes.lexicographicallyPrecedes(right.bytes)
+        if left.number != right.number { return left.number < right.number }
+        if left.second != right.second { return left.second < right.second }
+        if left.rest != right.rest { return left.rest.lexicographicallyPrecedes(right.rest) }
+        return left.byteCount < right.byteCount
     }
 }
 

@@ -18,7 +18,8 @@ struct RouteRow: Sendable {
         /// With `wait`, the read is repeated until it shows a converged cluster.
         static let waitsForShape = Traits(rawValue: 1 << 3)
         /// The read is answered on the server's thread, and for each request by itself: it is a
-        /// stream, or monitoring must get it at once. The same holds for reads that need no role.
+        /// stream, monitoring must get it at once, or its cost is constant and below that of
+        /// passing it to another thread. The same holds for reads that need no role.
         static let direct = Traits(rawValue: 1 << 4)
         /// The change concerns only one node's process or files, and needs no leader. So the log
         /// does not store its idempotency key, and a retry must be harmless by itself.

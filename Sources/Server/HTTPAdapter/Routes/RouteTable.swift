@@ -158,7 +158,7 @@ extension ControlHandlers {
             Row(
                 .get, "/v1/shards/{id}/failover_preview", "getFailoverPreview", .viewer,
                 .read(getFailoverPreview)),
-            Row(.get, "/v1/slots", "listSlots", .viewer, .read(listSlots), .polls),
+            Row(.get, "/v1/slots", "listSlots", .viewer, .prepared(listSlots), .polls),
             Row(
                 .put, "/v1/slots/assignments", "assignSlots", .operator,
                 .change(Self.assignSlots, of: .topology, body: .slotRanges), .standalone),
@@ -176,7 +176,7 @@ extension ControlHandlers {
             Row(
                 .get, "/v1/slots/{slot}/keys", "listSlotKeys", .admin, .later(listSlotKeys), .polls,
                 at: .primaryOfSlot),
-            Row(.get, "/v1/keyslot", "getKeySlot", .viewer, .read(getKeySlot)),
+            Row(.get, "/v1/keyslot", "getKeySlot", .viewer, .read(getKeySlot), .direct),
         ]
     }
 

@@ -95,18 +95,29 @@ package struct MetricsText: Sendable {
     private mutating func line(
         _ suffix: String, _ labels: Labels, extra: (String, String)? = nil, _ value: String
     ) {
-        text += header + family + suffix
-        header = ""
-        var separator = "{"
-        for (name, content) in labels {
-            text += "\(separator)\(name)=\"\(Self.escaped(content))\""
-            separator = ","
+        // A page has over a thousand lines, so each piece is appended without a temporary string.
+        if !header.isEmpty {
+            text += header
+            header = ""
         }
-        if let (name, content) = extra {
-            text += "\(separator)\(name)=\"\(content)\""
-            separator = ","
+        text += family
+        text += suffix
+        for index in labels.indices {
+            let (name, content) = labels[index]
+            label(name, Self.escaped(content), isFirst: index == 0)
         }
-        text += separator == "," ? "} \(value)\n" : " \(value)\n"
+        if let (name, content) = extra { label(name, content, isFirst: labels.isEmpty) }
+        text += labels.isEmpty && extra == nil ? " " : "} "
+        text += value
+        text += "\n"
+    }
+
+    private mutating func label(_ name: String, _ content: String, isFirst: Bool) {
+        text += isFirst ? "{" : ","
+        text += name
+        text += "=\""
+        text += content
+        text += "\""
     }
 
     private static func escaped(_ value: String) -> String {
