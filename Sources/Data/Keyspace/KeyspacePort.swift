@@ -25,6 +25,8 @@ public struct KeyspaceCall {
     public var tracker: Tracker
     /// Set if the caller wants to hear what a flush has removed. The caller keeps it alive.
     public var flushReport: Unmanaged<FlushReport>?
+    /// Set if the caller has hashed a key with the seed of this store.
+    public var hashedKey: HashedKey
     /// Whether a script has sent the command.
     public var isScripted: Bool
     /// Whether an import or a restore executes the command.
@@ -49,6 +51,7 @@ public struct KeyspaceCall {
         waiter = nil
         tracker = Tracker()
         flushReport = nil
+        hashedKey = HashedKey()
         isScripted = false
         isImported = false
         self.diskByteLimit = diskByteLimit

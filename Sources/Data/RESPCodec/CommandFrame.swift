@@ -59,6 +59,14 @@ extension CommandFrame {
         return Int(last.offset) &+ Int(last.count) &- Int(ranges[0].offset)
     }
 
+    /// A frame over the same bytes that outlives the parser's next step.
+    ///
+    /// - Parameter room: For ``count`` ranges.
+    package func copy(withRangesAt room: UnsafeMutablePointer<ArgumentRange>) -> CommandFrame {
+        room.initialize(from: ranges, count: count)
+        return CommandFrame(base: base, ranges: room, count: count)
+    }
+
     /// The arguments behind the first ones, as a request of their own.
     package func dropFirst(_ dropped: Int) -> CommandFrame {
         precondition(dropped < count, "nothing is left of \(count) arguments")

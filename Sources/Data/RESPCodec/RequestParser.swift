@@ -66,6 +66,20 @@ package struct RequestParser: ~Copyable {
         return nextArguments(input)
     }
 
+    /// For a parser that only reads ahead of another one: it keeps nothing between two calls.
+    ///
+    /// - Returns: Nil unless the input begins with a whole, valid array. The arguments of an inline
+    ///   request would be in the parser's memory, and not in the input.
+    package mutating func nextArray(
+        _ input: UnsafeRawBufferPointer
+    ) -> (frame: CommandFrame, byteCount: Int)? {
+        guard input.first == UInt8(ascii: "*") else { return nil }
+        if case .request(let frame, let count) = next(input) { return (frame, count) }
+        bulkLength = -1
+        _ = finish()
+        return nil
+    }
+
     @inline(__always)
     private mutating func nextArguments(_ input: UnsafeRawBufferPointer) -> Step {
         while arguments.count < announced {

@@ -12,4 +12,7 @@ static inline void *ember_malloc_aligned(long alignment, long count) {
 
 static inline void ember_free(void *block) { __builtin_free(block); }
 
+// Asks the processor for a cache line, which Swift cannot do. No address makes it fail.
+static inline void ember_prefetch(const void *address) { __builtin_prefetch(address); }
+
 #endif

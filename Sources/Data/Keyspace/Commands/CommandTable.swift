@@ -242,7 +242,7 @@ struct CommandFacts {
     }
 
     @inline(__always)
-    fileprivate func accepts(argumentCount count: Int) -> Bool {
+    func accepts(argumentCount count: Int) -> Bool {
         arity >= 0 ? count == Int(arity) : count >= -Int(arity)
     }
 }

@@ -39,10 +39,11 @@ extension CommandTable {
             ? .slot(slot) : .crossSlot
     }
 
-    /// Whether all keys are in the slot.
+    /// Whether all keys are in the slot of the first one.
     private func haveSlot(_ slot: HashSlot, _ frame: CommandFrame, _ facts: CommandFacts) -> Bool {
         let last = Int(facts.lastKey) + (facts.lastKey < 0 ? frame.count : 0)
-        return stride(from: Int(facts.firstKey), through: last, by: Int(facts.keyStep))
+        let step = Int(facts.keyStep)
+        return stride(from: Int(facts.firstKey) + step, through: last, by: step)
             .allSatisfy { keySlot(frame[$0]) == slot }
     }
 

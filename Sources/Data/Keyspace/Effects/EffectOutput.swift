@@ -86,6 +86,12 @@ final class EffectOutput {
         )
     }
 
+    /// Whether ``handOver(slot:in:)`` has nothing to do, as after most reads.
+    @inline(__always)
+    var isIdle: Bool {
+        composed.isEmpty && request == nil && original == nil && firstEntry == nil
+    }
+
     /// Hands the effects of one command over, unless it is part of a unit. Commands call
     /// ``StorePartition/endCommand(in:)``.
     func handOver(slot: HashSlot?, in keyspace: KeyspaceKind) {

@@ -76,7 +76,7 @@ package struct EffectReader: ~Copyable {
     }()
 
     private var parser = RequestParser(limits: Self.limits)
-    private var prefetch = KeyPrefetch()
+    private var prefetch = EffectPrefetch()
     private var reply = ReplyWriter(capacity: 256)
     /// Of the present call.
     private var expected = ExpectedFailures.never
@@ -107,7 +107,7 @@ package struct EffectReader: ~Copyable {
             guard end <= stream.count else { break }
             if position >= fetched {
                 let rest = UnsafeRawBufferPointer(rebasing: stream[position...])
-                fetched = position + prefetch.fetch(rest, in: keyspace)
+                fetched = position + prefetch.fetch(rest, from: keyspace.partitions)
             }
             if let arriving {
                 guard head.kind == .commands, head.database == nil, let slot = head.slot,

@@ -77,7 +77,7 @@ extension StorePartition {
     @inline(__always)
     mutating func endCommand(in slot: HashSlot) {
         defer { events?.handOver() }
-        guard let effects else { return }
+        guard effects?.isIdle == false || !snapshots.isEmpty, let effects else { return }
         if !snapshots.isEmpty { record(effects.ofCommand, in: slot) }
         effects.handOver(slot: slot, in: keyspace(of: slot))
     }

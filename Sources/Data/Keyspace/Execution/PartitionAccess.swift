@@ -12,6 +12,27 @@ public protocol PartitionAccess {
     func withPartition<Result: ~Copyable>(
         _ index: Int, _ body: (inout StorePartition) -> sending Result
     ) -> sending Result
+
+    /// The seed of the hashes of all partitions; nil if ``KeyPrefetch`` gets no partition.
+    var prefetchSeed: HashSeed? { get }
+
+    /// Gives exclusive access until ``endPrefetch(_:)``, if that needs no wait. The caller may hold
+    /// other partitions.
+    func beginPrefetch(_ index: Int) -> UnsafeMutablePointer<StorePartition>?
+
+    /// Ends an access that ``beginPrefetch(_:)`` has given.
+    func endPrefetch(_ index: Int)
+}
+
+extension PartitionAccess {
+    /// By default, keys are not prefetched.
+    public var prefetchSeed: HashSeed? { nil }
+
+    /// By default, no partition is given.
+    public func beginPrefetch(_: Int) -> UnsafeMutablePointer<StorePartition>? { nil }
+
+    /// By default, there is no access to end.
+    public func endPrefetch(_: Int) {}
 }
 
 /// Partitions that a script can hold from one of its commands until its end.
@@ -25,10 +46,12 @@ package protocol LockablePartitions: AnyObject, PartitionAccess {
 /// Partitions without locks, for an owner with one thread: the simulator, tools, tests.
 package final class UnguardedPartitions: LockablePartitions {
     package let layout: PartitionLayout
+    package let prefetchSeed: HashSeed?
     private let partitions: UnsafeMutablePointer<StorePartition>
 
     package init(partitionCount: Int, seed: HashSeed) {
         layout = PartitionLayout(partitionCount: partitionCount)
+        prefetchSeed = seed
         partitions = .allocate(capacity: partitionCount)
         for index in 0..<partitionCount {
             (partitions + index).initialize(
@@ -50,4 +73,8 @@ package final class UnguardedPartitions: LockablePartitions {
     package func lock(_ index: Int) -> UnsafeMutablePointer<StorePartition> { partitions + index }
 
     package func unlock(_: Int) {}
+
+    package func beginPrefetch(_ index: Int) -> UnsafeMutablePointer<StorePartition>? {
+        lock(index)
+    }
 }

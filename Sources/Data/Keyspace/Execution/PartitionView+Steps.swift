@@ -58,6 +58,34 @@ extension PartitionView {
         notify(.keyMiss, "keymiss", call.arguments[position])
     }
 
+    /// Calls `body` with the position of each key of a command on many keys, which it prefetches in
+    /// groups. `body` gets a call that has the hash of the key.
+    ///
+    /// - Parameter step: 2 if a value follows each key.
+    @inline(__always)
+    mutating func forEachKey(
+        of call: KeyspaceCall, step: Int = 1,
+        _ body: (inout PartitionView, KeyspaceCall, _ position: Int) -> Void
+    ) {
+        let end = call.arguments.count
+        guard end > 1 + step, outgrowsCaches else {
+            for position in stride(from: 1, to: end, by: step) { body(&self, call, position) }
+            return
+        }
+        let limit = KeyPrefetch.groupLimit
+        withUnsafeTemporaryAllocation(of: KeyPrefetch.Lookup.self, capacity: limit) { lookups in
+            var call = call
+            for start in stride(from: 1, to: end, by: limit * step) {
+                let group = stride(from: start, to: min(start + limit * step, end), by: step)
+                prefetch(group, of: call, into: lookups)
+                for (index, position) in group.enumerated() {
+                    call.hashedKey = HashedKey(lookups[index].hash, at: position)
+                    body(&self, call, position)
+                }
+            }
+        }
+    }
+
     // MARK: Changes
 
     /// Replaces all bytes of a packed value. The entry may move.

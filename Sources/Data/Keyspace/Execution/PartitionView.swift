@@ -39,9 +39,23 @@ struct PartitionView: ~Copyable {
     /// Looks up the key at a position of the request. That is no access, no hit and no miss.
     @inline(__always)
     mutating func locate(_ call: KeyspaceCall, _ position: Int, isRead: Bool) -> Lookup {
-        partition.find(
-            call.arguments[position], in: call.slot, now: call.time, isRead: isRead,
+        let hash = call.hashedKey.position == position ? call.hashedKey.hash : nil
+        return partition.find(
+            call.arguments[position], hash: hash, in: call.slot, now: call.time, isRead: isRead,
             hasDiskRoom: call.diskByteLimit > 0)
+    }
+
+    /// Whether it pays to prefetch keys.
+    var outgrowsCaches: Bool { partition.outgrowsCaches }
+
+    /// Brings the keys at these positions into the processor's caches.
+    ///
+    /// - Parameter lookups: Gets the hash of each key.
+    mutating func prefetch(
+        _ positions: StrideTo<Int>, of call: KeyspaceCall,
+        into lookups: UnsafeMutableBufferPointer<KeyPrefetch.Lookup>
+    ) {
+        partition.prefetch(positions, of: call, into: lookups)
     }
 
     /// Whether some keys of the slot may be on another node, because they are being moved.

@@ -1,3 +1,5 @@
+import CMalloc
+
 /// The keys that expire, soonest first: a binary heap in which each entry knows its index
 /// (``Entry/expiryIndex``), so that a change or a removal finds it at once.
 /// `Heap` cannot tell an item its index.
@@ -54,6 +56,10 @@ struct ExpiryQueue: ~Copyable {
         guard entry.expires, items != nil else { return nil }
         return self[Int(entry.expiryIndex)].when
     }
+
+    /// Asks the processor for the time of an entry that expires.
+    @inline(__always)
+    func prefetch(_ entry: Entry) { ember_prefetch(address(of: Int(entry.expiryIndex))) }
 
     /// Sets or changes when the entry expires.
     mutating func set(_ entry: Entry, when: Int64) {

@@ -2,7 +2,7 @@
 // three at the end. Keyed, so that a client who does not know the key cannot fill one bucket.
 
 /// The key of the hash tables of one process.
-package struct HashSeed: Sendable {
+public struct HashSeed: Sendable {
     let low: UInt64
     let high: UInt64
 
@@ -13,6 +13,11 @@ package struct HashSeed: Sendable {
 
     package init(using generator: inout some RandomNumberGenerator) {
         self.init(low: generator.next(), high: generator.next())
+    }
+
+    @inline(__always)
+    func hash(ofKey key: UnsafeRawBufferPointer) -> UInt32 {
+        UInt32(truncatingIfNeeded: SipHash.hash(key, seed: self))
     }
 }
 

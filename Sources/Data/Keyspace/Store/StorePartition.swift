@@ -253,10 +253,10 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     ///   could leave until the disk has the removal.
     @inline(__always)
     mutating func find(
-        _ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64, isRead: Bool = false,
-        hasDiskRoom: @autoclosure () -> Bool = true
+        _ key: UnsafeRawBufferPointer, hash known: UInt32? = nil, in slot: HashSlot, now: Int64,
+        isRead: Bool = false, hasDiskRoom: @autoclosure () -> Bool = true
     ) -> Lookup {
-        let hash = hash(of: key)
+        let hash = known ?? hash(of: key)
         let table = layout.tableIndex(of: slot)
         precondition(
             layout.partition(of: slot) == index, "slot \(slot) is not in partition \(index)")
@@ -282,9 +282,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     }
 
     @inline(__always)
-    func hash(of key: UnsafeRawBufferPointer) -> UInt32 {
-        UInt32(truncatingIfNeeded: SipHash.hash(key, seed: seed))
-    }
+    func hash(of key: UnsafeRawBufferPointer) -> UInt32 { seed.hash(ofKey: key) }
 
     /// Counts a change of the key, marks its watches as changed, and signals its waiters.
     @inline(__always)

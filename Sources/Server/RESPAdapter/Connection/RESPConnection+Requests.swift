@@ -38,13 +38,15 @@ extension RESPConnection {
         var consumed = 0
         var load = ClientLoad()
         var pause = BatchEnd.inputUsed
+        thread.lookahead.removeAll()
         reading: while consumed < input.count {
             let rest = UnsafeRawBufferPointer(rebasing: input[consumed...])
-            switch parser.next(rest) {
+            let (step, route) = nextRequest(in: rest, load: &load)
+            switch step {
             case .request(let frame, let count):
                 let mark = reply.count
-                let id = resolve(frame, into: &reply)
-                if let id { dispatch(id, frame, into: &reply) }
+                let id = resolve(frame, as: route, into: &reply)
+                if let id { dispatch(id, frame, by: route, into: &reply) }
                 guard inbound.consumeRequest(of: count) else {
                     if !isLoggedIn, refusesToHold(rest.count, into: &reply) {
                         consumed = input.count
@@ -68,14 +70,9 @@ extension RESPConnection {
                     pause = .outputFull
                     break reading
                 }
-                let progress = consumed &+ reply.count
-                if progress >= thread.gate.nextRefresh {
-                    thread.refresh(at: progress)
-                    if thread.gate.refreshedAt >= end || inbound.isDismissed, consumed < input.count
-                    {
-                        pause = .turnOver
-                        break reading
-                    }
+                if isTurnOver(at: consumed &+ reply.count, end: end), consumed < input.count {
+                    pause = .turnOver
+                    break reading
                 }
             case .blank(let count): consumed &+= count
             case .incomplete(let missing):
@@ -93,13 +90,23 @@ extension RESPConnection {
         return (consumed, pause)
     }
 
+    /// Checks clocks, lease and routing, if that is due after so many bytes of the batch.
+    @inline(__always)
+    private func isTurnOver(at progress: Int, end: Instant) -> Bool {
+        guard progress >= thread.gate.nextRefresh else { return false }
+        thread.refresh(at: progress)
+        return thread.gate.refreshedAt >= end || inbound.isDismissed
+    }
+
     // MARK: Names
 
     /// The command of a request. Nil after an error, which is written.
     @inline(__always)
-    func resolve(_ frame: CommandFrame, into reply: inout ReplyWriter) -> CommandID? {
+    func resolve(
+        _ frame: CommandFrame, as route: RoutedRequest? = nil, into reply: inout ReplyWriter
+    ) -> CommandID? {
         let mark = reply.count
-        guard let id = thread.commands.resolve(frame, into: &reply) else {
+        guard let id = route?.command ?? thread.commands.resolve(frame, into: &reply) else {
             return resolveUnlisted(frame, since: mark, in: &reply)
         }
         lastCommand = id
@@ -155,7 +162,10 @@ extension RESPConnection {
     /// command passes again. A queued one passes when it is queued; `EXEC` checks its permissions
     /// again.
     @inline(__always)
-    func dispatch(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+    func dispatch(
+        _ id: CommandID, _ frame: CommandFrame, by route: RoutedRequest? = nil,
+        into reply: inout ReplyWriter
+    ) {
         guard access.isUnrestricted || permits(id, frame, into: &reply) else {
             subscriptions.resumeNames(after: 0)
             return releaseWaiter()
@@ -164,15 +174,18 @@ extension RESPConnection {
         {
             executeInContext(id, frame, into: &reply)
         } else {
-            execute(id, frame, into: &reply)
+            execute(id, frame, by: route, into: &reply)
         }
     }
 
     @inline(__always)
-    private func execute(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+    private func execute(
+        _ id: CommandID, _ frame: CommandFrame, by route: RoutedRequest? = nil,
+        into reply: inout ReplyWriter
+    ) {
         guard id.isKeyed else { return executeOther(id, frame, into: &reply) }
         guard !id.mayBlock else { return executeBlocking(id, frame, into: &reply) }
-        executeKeyed(id, frame, into: &reply)
+        executeKeyed(id, frame, by: route, into: &reply)
     }
 
     /// A command behind `MULTI`, `ASKING`, `SUBSCRIBE` or `CLIENT PAUSE`.
@@ -224,10 +237,18 @@ extension RESPConnection {
     }
 
     @inline(__always)
-    func executeKeyed(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+    func executeKeyed(
+        _ id: CommandID, _ frame: CommandFrame, by route: RoutedRequest? = nil,
+        into reply: inout ReplyWriter
+    ) {
         let database = database
-        guard case .slot(let slot) = thread.commands.routing(of: frame, for: id, in: database)
-        else {
+        let routing: KeyRouting =
+            if let route, route.database == database {
+                .slot(route.slot)
+            } else {
+                thread.commands.routing(of: frame, for: id, in: database)
+            }
+        guard case .slot(let slot) = routing else {
             return admitAndExecute(id, frame, at: nil, into: &reply)
         }
         thread.timedSlot = slot
@@ -235,8 +256,9 @@ extension RESPConnection {
         guard thread.gate.servesAtOnce, thread.gate.routing.isServedHere(slot),
             !id.isKeyspaceWrite || frame.byteCount < thread.gate.writeByteLimit && !id.mayTakeLong
         else { return admitAndExecute(id, frame, at: .slot(slot), into: &reply) }
-        executeInKeyspace(
-            makeCall(id, frame, slot, database, thread.gate.writeByteLimit), into: &reply)
+        var call = makeCall(id, frame, slot, database, thread.gate.writeByteLimit)
+        if let route { call.hashedKey = route.firstKey }
+        executeInKeyspace(call, into: &reply)
         // `APPEND` sometimes copies the whole value, even for a few new bytes.
         if id.mayTakeLong { thread.gate.nextRefresh = 0 }
     }

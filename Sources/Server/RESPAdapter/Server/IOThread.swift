@@ -97,6 +97,7 @@ final class IOThread: @unchecked Sendable {
     var reply = ReplyWriter(capacity: 16 << 10)
     var dependencies = ReplyDependencies()
     var outputs = OutputPool()
+    var lookahead: RequestLookahead
     /// Connections whose replies are written at the end of this turn.
     private var unflushed: [RESPConnection] = []
     private var flushing: [RESPConnection] = []
@@ -119,15 +120,15 @@ final class IOThread: @unchecked Sendable {
     private var expiry = ActiveExpiry()
     /// The timer of the next expiry cycle, while no key has an expiry time.
     private(set) var idleExpiry: Scheduled<Void>?
-    private var isEvictionDue = false
-    /// Set while ``watchLease()`` has a timer.
-    private var isLeaseCheckDue = false
+    /// Whether ``evict()`` and ``watchLease()`` have a task or a timer.
+    private var isDue = (eviction: false, leaseCheck: false)
 
     init(_ server: ServerContext, on eventLoop: any EventLoop) {
         self.server = server
         self.eventLoop = eventLoop
         executor = EventLoopExecutor(eventLoop)
         gate = ServingGate(server.serving)
+        lookahead = RequestLookahead(limits: server.settings.requestLimits)
         counters = server.statistics.addThread()
         probe = server.statistics.addProbe()
         waits = WaitQueues(server, on: eventLoop)
@@ -271,8 +272,8 @@ final class IOThread: @unchecked Sendable {
 
     /// Makes this thread evict keys between its clients' turns, until the store is at its limit.
     func evictSoon() {
-        guard !isEvictionDue else { return }
-        isEvictionDue = true
+        guard !isDue.eviction else { return }
+        isDue.eviction = true
         eventLoop.execute { self.evict() }
     }
 
@@ -281,7 +282,7 @@ final class IOThread: @unchecked Sendable {
         let hasMore = gate.evictExcess(of: server.keyspace, now: now, clock: NodeClock.now)
         server.latency.add(.evictionCycle, nanoseconds: timer.lap())
         server.serving.effects.sendAll()
-        isEvictionDue = hasMore
+        isDue.eviction = hasMore
         if hasMore { eventLoop.run(after: ActiveExpiry.pause, evict) }
     }
 
@@ -289,12 +290,12 @@ final class IOThread: @unchecked Sendable {
     /// at its end. Each thread with such clients does that, because another thread may be stuck.
     func watchLease() {
         server.keyEvents.noteLease(isHeld: gate.holdsLease, in: server)
-        guard !isLeaseCheckDue else { return }
-        isLeaseCheckDue = true
+        guard !isDue.leaseCheck else { return }
+        isDue.leaseCheck = true
         let rest = gate.replyLease.map { gate.refreshedAt.duration(to: $0.until) }
         let delay = min(rest ?? Self.leaseCheckInterval, Self.leaseCheckInterval)
         eventLoop.run(after: delay) { [self] in
-            isLeaseCheckDue = false
+            isDue.leaseCheck = false
             refresh()
             let hasCaches = server.keyEvents.readTable { $0.clientCount } > 0
             if hasCaches { closeStaleCaches() }

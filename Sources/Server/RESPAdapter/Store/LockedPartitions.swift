@@ -21,6 +21,8 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
 
     /// Which partition has which slots.
     package let layout: PartitionLayout
+    /// Of the hashes of all partitions.
+    let seed: HashSeed
     /// Each partition is guarded by the lock at its index. (Unchecked only because a raw pointer
     /// says nothing about that.)
     private let partitions: UnsafeMutablePointer<StorePartition>
@@ -37,6 +39,7 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
     ///   - measuresHolds: See ``RESPServerSettings/measuresPartitionHolds``.
     package init(partitionCount: Int = 16, seed: HashSeed, measuresHolds: Bool = false) {
         self.measuresHolds = measuresHolds
+        self.seed = seed
         layout = PartitionLayout(partitionCount: partitionCount)
         partitions = .allocate(capacity: partitionCount)
         locks = .allocate(capacity: partitionCount)
@@ -90,6 +93,14 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
         if _slowPath(measuresHolds) { endHold(index) }
         locks[index].unlock()
     }
+
+    package var prefetchSeed: HashSeed? { seed }
+
+    package func beginPrefetch(_ index: Int) -> UnsafeMutablePointer<StorePartition>? {
+        locks[index].tryLock() ? partitions + index : nil
+    }
+
+    package func endPrefetch(_ index: Int) { locks[index].unlock() }
 
     /// A script may hold the partition for seconds. An I/O thread answers `-BUSY` meanwhile.
     @inline(never)

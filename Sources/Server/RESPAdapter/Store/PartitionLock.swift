@@ -6,8 +6,9 @@ import Synchronization
 /// It differs in two ways, both for scripts. It need not be released in the scope that took it. And
 /// a thread that waits for it can answer its clients meanwhile.
 struct PartitionLock: ~Copyable {
-    /// Attempts before a thread sleeps. Most holds are shorter than a system call.
-    private static let spinLimit = 1_000
+    /// Attempts before a thread sleeps. They outlast most commands, and the prefetch of a group of
+    /// keys. Both are shorter than a sleep.
+    private static let spinLimit = 4_000
     /// How often a waiting thread calls back, in nanoseconds.
     private static let callbackInterval = 5_000_000
 

@@ -3,9 +3,9 @@ import RESPCodec
 extension PartitionView {
     mutating func del(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         var removed = 0
-        for position in 1..<call.arguments.count {
-            guard let entry = find(call, position).entry else { continue }
-            delete(entry)
+        forEachKey(of: call) { view, call, position in
+            guard let entry = view.find(call, position).entry else { return }
+            view.delete(entry)
             removed += 1
         }
         reply.integer(removed)
@@ -16,9 +16,9 @@ extension PartitionView {
         _ call: KeyspaceCall, touches: Bool = false, into reply: inout ReplyWriter
     ) {
         var present = 0
-        for position in 1..<call.arguments.count {
-            let lookup = peek(call, position)
-            if touches, let entry = lookup.entry { touch(entry) }
+        forEachKey(of: call) { view, call, position in
+            let lookup = view.peek(call, position)
+            if touches, let entry = lookup.entry { view.touch(entry) }
             if lookup.entry != nil { present += 1 }
         }
         reply.integer(present)

@@ -19,9 +19,9 @@ extension PartitionView {
 
     mutating func mget(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         reply.array(call.arguments.count - 1)
-        for position in 1..<call.arguments.count {
+        forEachKey(of: call) { view, call, position in
             // Redis: a value of another type counts as missing.
-            if let entry = find(call, position).entry, entry.type == .string {
+            if let entry = view.find(call, position).entry, entry.type == .string {
                 reply.bulk(entry.value)
             } else {
                 reply.null()
@@ -50,12 +50,12 @@ extension PartitionView {
     }
 
     private mutating func setAll(_ call: KeyspaceCall) {
-        for position in stride(from: 1, to: call.arguments.count, by: 2) {
-            let entry = setValue(
+        forEachKey(of: call, step: 2) { view, call, position in
+            let entry = view.setValue(
                 call.arguments[position + 1], of: call.arguments[position], in: call.slot,
-                at: find(call, position))
-            removeExpiry(of: entry)
-            notify(.string, "set", entry.key)
+                at: view.find(call, position))
+            view.removeExpiry(of: entry)
+            view.notify(.string, "set", entry.key)
         }
         propagate(call)
     }
