@@ -42,8 +42,9 @@ extension ClusterService {
             return !reported.contains(report.slot)
         }
         let state = view.state
-        let heard = Set(slots.compactMap { state.slots.owner(of: $0.slot) })
-        let silent = Set(state.slots.runs.map(\.shard)).subtracting(heard).sorted()
+        let runs = state.slots.runs
+        let heard = runs.filter { $0.range.slots.contains(where: reported.contains) }.map(\.shard)
+        let silent = Set(runs.map(\.shard)).subtracting(heard).sorted()
             .compactMap { (asked[$0] ?? state.shards[$0])?.primary }
         let listed = state.settings.slotsOfKeys
         return (slots.filter { listed.contains($0.slot) }, silent)
