@@ -12,9 +12,9 @@ struct ClusterFile {
     /// The files and variables that a value was read from. A plan names them, because a file from
     /// somebody else could send any of them to the cluster.
     private(set) var sources: [FileValue.Path: [String]] = [:]
-    /// The lists of passwords that emberctl 0.8.0 may have stored for a user, where it reads one of
-    /// them differently: all of them, or all but one that a rotation has added since.
-    private(set) var formerPasswords: [FileValue.Path: [FileValue]] = [:]
+    /// For each user, the passwords that emberctl 0.8.0 read from its sources and that the file no
+    /// longer gives it.
+    private(set) var formerPasswords: [FileValue.Path: [String]] = [:]
     private let path: String
     private var lines: [FileValue.Path: Int] = [:]
 
@@ -97,10 +97,8 @@ struct ClusterFile {
             try password(from: source, at: user + ["passwords", "\(index)"], variables)
         }
         root[user + ["passwords"]] = .list(passwords.map { .text($0.current) })
-        for added in 0...min(passwords.count, User.passwordLimit) {
-            let stored = passwords.indices.filter { $0 != added }.map { passwords[$0] }
-            guard stored.contains(where: { $0.former != $0.current }) else { continue }
-            formerPasswords[user, default: []].append(.list(stored.map { .text($0.former) }))
+        formerPasswords[user] = passwords.map(\.former).filter { former in
+            !passwords.contains { $0.current.hasSameBytes(as: former) }
         }
         self.sources[user + ["passwords"]] = sources.map(Self.name(ofSource:))
         // Passwords end `nopass`, as in Redis.

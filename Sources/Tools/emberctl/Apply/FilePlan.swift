@@ -35,10 +35,9 @@ struct FilePlan {
             } catch let error as CommandError {
                 throw file.locating(error, at: change.path)
             }
-            guard cluster.tags[change.path] != nil else { continue }
-            for former in file.formerPasswords[change.path] ?? [] {
-                try keep(former, of: change, in: file)
-            }
+        }
+        for change in steps.map(\.change) where cluster.tags[change.path] != nil {
+            try keepFormerPasswords(from: change, in: file)
         }
     }
 
@@ -81,27 +80,43 @@ struct FilePlan {
 
     /// An application that gets the same variable as `apply` logs in with its line end too. So a
     /// source that has not changed must not replace the password that 0.8.0 has stored from it.
-    private func keep(_ former: FileValue, of change: ResourceChange, in file: ClusterFile) throws {
-        let probe = ResourceChange(
-            path: change.path, title: change.title, method: "PATCH",
-            fields: [ResourceChange.Field(path: ["passwords"], new: former)])
-        // Passwords that the nodes refuse cannot be the stored ones.
-        do {
-            if try client.dryRun(request(for: probe)).changesResource { return }
-        } catch let error as CommandError where error.problem?.status == 422 {
-            return
+    private func keepFormerPasswords(from change: ResourceChange, in file: ClusterFile) throws {
+        guard change.fields.contains(where: { $0.path == ["passwords"] }) else { return }
+        for password in file.formerPasswords[change.path] ?? [] {
+            guard let reason = try objection(toDropping: password, of: change.path[1]) else {
+                continue
+            }
+            throw file.error(
+                at: change.path + ["passwords"], reason,
+                hint: """
+                    to change the password, remove that part from the file or variable; to keep \
+                    the password, omit 'passwords', or write it as a JSON string, such as \
+                    exact:"password\\n"
+                    """)
         }
-        throw file.error(
-            at: change.path + ["passwords"],
-            """
+    }
+
+    /// Nil if the user does not have the password. It does if adding it would change nothing.
+    private func objection(toDropping password: String, of user: String) throws -> String? {
+        var addition = try APIRequest(
+            "POST", PasswordCommand.path(user), json: PasswordRequestDocument(password: password))
+        addition.needsKey = false
+        do {
+            if try client.dryRun(addition).changesResource { return nil }
+        } catch let error as CommandError where [400, 422].contains(error.problem?.status) {
+            // The nodes refuse only a password that they have not stored.
+            return nil
+        } catch let error as CommandError where error.problem?.status == 404 {
+            return """
+                emberctl 0.8.0 may have stored the password with a line end, a byte-order mark or \
+                a comment of its file or variable, and this node is too old to tell; applying the \
+                file could change the password
+                """
+        }
+        return """
             the stored password includes a line end, a byte-order mark or a comment of its file or \
             variable, as emberctl 0.8.0 read it; applying the file would change the password
-            """,
-            hint: """
-                to change the password, remove that part from the file or variable; to keep the \
-                password, omit 'passwords', or write it as a JSON string, such as \
-                exact:"password\\n"
-                """)
+            """
     }
 
     private func request(for change: ResourceChange) throws -> APIRequest {

@@ -115,5 +115,5 @@ struct PasswordCommand: ParsableCommand {
         }
     }
 
-    private static func path(_ name: String) -> String { UserCommand.path(name) + "/passwords" }
+    static func path(_ name: String) -> String { UserCommand.path(name) + "/passwords" }
 }
