@@ -7,6 +7,7 @@ REDIS=/path/to/redis-server and VALKEY=/path/to/valkey-server name peers that ar
 """
 
 import argparse
+import re
 import sys
 
 from Tests.Benchmarks.benchmark import Options, load
@@ -14,7 +15,7 @@ from Tests.Benchmarks.table import Table
 from Tests.System.Support.servers import DEFAULT_TIMINGS, Node
 from Tests.System.Support.tools import Failure, on_termination
 
-NAMES = """aging archive backups cache connections control costs cutovers datatypes durable
+NAMES = """aging archive backups breadth cache connections control costs cutovers datatypes durable
     endurance failovers fairness impairments imports instructions key-reads large-database
     large-values measurements memory messages moves ports readers reads replication scripts
     simulated slowness stalls""".split()
@@ -24,6 +25,13 @@ def positive(text):
     if (number := int(text)) < 1:
         raise ValueError(text)
     return number
+
+
+def pattern(text):
+    try:
+        return re.compile(text)
+    except re.error as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
 
 
 def parse():
@@ -43,6 +51,8 @@ def parse():
                             help=f"by default {default}" if default else None)
     for option, text in benchmark.switches.items():
         parser.add_argument(f"--{option.replace('_', '-')}", action="store_true", help=text)
+    for option, text in benchmark.patterns.items():
+        parser.add_argument(f"--{option}", type=pattern, metavar="REGEX", help=text)
     arguments = parser.parse_intermixed_args(sys.argv[2:])
     if unknown := set(arguments.parts) - set(benchmark.parts):
         parser.error(f"there is no part {unknown.pop()}")

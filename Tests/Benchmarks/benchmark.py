@@ -4,6 +4,7 @@ import contextlib
 import importlib
 import os
 import pathlib
+import re
 import time
 
 from Tests.System.Support.processes import entered
@@ -23,13 +24,14 @@ def load(name):
 
 class Benchmark:
     """`parts` has a function `(options, table)` for each name. Those in `optional` run only when
-    they are named. `numbers` are the defaults of the options that take one, and `switches` has the
-    help of each option without a value."""
+    they are named. `numbers` are the defaults of the options that take one. `switches` has the help
+    of each option without a value, and `patterns` that of each with a regular expression."""
 
-    def __init__(self, parts, optional=(), switches=None, **numbers):
+    def __init__(self, parts, optional=(), switches=None, patterns=None, **numbers):
         self.parts = parts
         self.optional = optional
         self.switches = switches or {}
+        self.patterns = patterns or {}
         self.numbers = numbers
 
     def run(self, options, table):
@@ -39,7 +41,7 @@ class Benchmark:
 
 
 class Options:
-    """Has an attribute for each of the benchmark's numbers and switches."""
+    """Has an attribute for each of the benchmark's numbers, switches and patterns."""
 
     def __init__(self, benchmark, parts=(), small=False, **given):
         self.parts = parts
@@ -53,6 +55,8 @@ class Options:
             setattr(self, name, given.get(name) or self.size(default, SMALL.get(name, default)))
         for name in benchmark.switches:
             setattr(self, name, given.get(name, False))
+        for name in benchmark.patterns:
+            setattr(self, name, re.compile(given.get(name) or ""))
 
     def size(self, full, small):
         return small if self.is_small else full

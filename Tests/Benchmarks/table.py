@@ -22,6 +22,14 @@ def judge(bar, is_met, relation, unit=""):
     return f"{relation} {bar:,g}{unit}", "PASS" if is_met(bar) else "MISS"
 
 
+def judge_ratio(ratio, bar, aim):
+    limit, verdict = judge(bar, lambda least: ratio >= least, "≥")
+    if aim is not None:
+        limit += f", aim {aim:g}"
+        verdict += ", aim met" if ratio >= aim else ", aim missed"
+    return limit.removeprefix(", "), verdict.removeprefix(", ")
+
+
 class Table:
     HEADER = "", "ember-node", "reference", "ratio", "rounds", "bar", ""
 
@@ -35,14 +43,13 @@ class Table:
         ratios = [a / b if higher_is_better else b / a for a, b in zip(ours, theirs)]
         result = Result(*map(statistics.median, (ours, theirs, ratios)))
         self.results[what] = result
-        limit, verdict = judge(bar, lambda least: result.ratio >= least, "≥")
-        if aim is not None:
-            limit += f", aim {aim:g}"
-            verdict += ", aim met" if result.ratio >= aim else ", aim missed"
         self.rows.append((
             what, number(result.value), number(result.reference), f"{result.ratio:.2f}",
-            " ".join(f"{each:.2f}" for each in ratios), limit.removeprefix(", "),
-            verdict.removeprefix(", ")))
+            " ".join(f"{each:.2f}" for each in ratios), *judge_ratio(result.ratio, bar, aim)))
+
+    def ratio(self, what, value, bar=None, aim=None):
+        """A ratio that sums up other rows is at least `bar`."""
+        self.rows.append((what, "", "", f"{value:.2f}", "", *judge_ratio(value, bar, aim)))
 
     def limit(self, what, values, unit="", bar=None, reference=None):
         """The largest value is at most `bar`. `values` may be one number. `reference` is that of

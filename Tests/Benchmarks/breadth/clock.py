@@ -1,0 +1,43 @@
+"""The processor time of a server, precise enough for a millisecond of work."""
+
+import contextlib
+import ctypes
+import os
+import time
+
+from Tests.System.Support.tools import Failure
+
+# A server that is never idle is read as it is after so many polls.
+POLLS_MAX, POLL_SECONDS = 1_000, 0.0002
+LIBC = ctypes.CDLL(None)
+
+
+def is_running(process):
+    threads = f"/proc/{process.child.pid}/task"
+    for thread in os.listdir(threads):
+        # The thread may have ended.
+        with (contextlib.suppress(FileNotFoundError, ProcessLookupError),
+              open(f"{threads}/{thread}/stat", "rb", buffering=0) as file):
+            if file.read(100).rpartition(b") ")[2].startswith(b"R"):
+                return True
+    return False
+
+
+def used_microseconds(process):
+    """Of all threads since the start. It first waits until they sleep, because the kernel counts a
+    running thread only at each tick, and because work in the background is part of the cost."""
+    for _ in range(POLLS_MAX):
+        if not is_running(process):
+            break
+        time.sleep(POLL_SECONDS)
+    clock = ctypes.c_int()
+    if error := LIBC.clock_getcpuclockid(process.child.pid, ctypes.byref(clock)):
+        raise Failure(f"{process.name} has no clock: {os.strerror(error)}")
+    return time.clock_gettime_ns(clock.value) / 1e3
+
+
+def timed(process, work):
+    """The microseconds that the process takes during the work, and the result of the work."""
+    before = used_microseconds(process)
+    result = work()
+    return used_microseconds(process) - before, result

@@ -1,0 +1,122 @@
+"""The part `commands`: runs each row on a node and on the peers, which all have the same keys."""
+
+import fnmatch
+import random
+import time
+
+from Tests.Benchmarks.benchmark import alternating, lone_servers, peers, turns
+from Tests.Benchmarks.breadth import data_rows, lua, server_rows
+from Tests.Benchmarks.breadth.batch import Batch, pipelines, send_all
+from Tests.Benchmarks.breadth.inputs import HUGE, LARGE, SMALL, Slot
+from Tests.System.Support.tools import Failure, report
+
+ROWS = [*data_rows.ROWS, *server_rows.ROWS]
+# A batch has as many steps as take this processor time, of the client and the servers together.
+BATCH_SECONDS = 0.1
+# With more steps than slots, the small keys would grow.
+STEPS_MIN, STEPS_MAX = 2, SMALL.slots
+
+
+class Case:
+    """A row with one of its shapes."""
+
+    def __init__(self, row, shape, slots, servers, options):
+        self.row = row
+        self.title = row.title(shape)
+        self.slots = slots
+        self.servers = servers
+        self.random = random.Random(f"{options.seed} {self.title}")
+        self.count = STEPS_MIN
+        self.costs = {server.name: [] for server in servers}
+
+    def run(self, servers):
+        return Batch(self.row, self.slots, self.count, self.random).compare(servers)
+
+    def calibrate(self):
+        """Also warms the servers up. A batch has a fixed cost, so a few steps seem slower than
+        they are, and the estimate is repeated while it grows."""
+        while self.count < STEPS_MAX:
+            start, tried = time.process_time(), self.count
+            costs = self.run(self.servers)
+            seconds = (time.process_time() - start) / tried + sum(costs.values()) / 1e6
+            self.count = max(STEPS_MIN, min(STEPS_MAX, int(BATCH_SECONDS / seconds)))
+            if self.count < 3 * tried:
+                break
+
+    def measure(self, turn):
+        for name, cost in self.run(alternating(self.servers, turn)).items():
+            self.costs[name].append(cost)
+
+    def profile(self, seconds):
+        node, deadline = self.servers[0], time.monotonic() + seconds
+        report(f"{self.title}: runs for {seconds} s in process {node.child.pid}")
+        while time.monotonic() < deadline:
+            self.run([node])
+
+
+def load(servers, shape, options):
+    """Returns the slots of the shape, whose keys the servers then have."""
+    source = random.Random(f"{options.seed} {shape.name}")
+    slots = [Slot(shape, source) for _ in range(options.size(shape.slots, shape.slots // 50 + 1))]
+    requests = pipelines(request for slot in slots for request in slot.requests(source))
+    for server in servers:
+        send_all(server, requests)
+    with servers[0].connect() as connection:
+        for slot in slots:
+            slot.dump = connection("DUMP", slot.key("hash"))
+    return slots
+
+
+def commands_of(server):
+    return {name.decode() for name in server.ask("COMMAND LIST")}
+
+
+def without_row(known):
+    """The commands that have neither a row nor an exemption."""
+    covered = {name for row in ROWS for name in row.names(known)}
+    containers = {name.partition("|")[0] for name in known if "|" in name}
+    patterns = " ".join(server_rows.EXEMPTIONS.values()).split()
+    return sorted(name for name in known - covered - containers
+                  if not any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns))
+
+
+def prepare(servers, options, ranking):
+    """The chosen cases. Each runs on the node, and on the peers that have its commands."""
+    known = {server: commands_of(server) for server in servers}
+    if missing := without_row(known[servers[0]]):
+        ranking.fail("commands without a row", " ".join(missing))
+    slots = {shape: load(servers, shape, options) for shape in (SMALL, LARGE, *HUGE)}
+    for server in servers:
+        send_all(server, lua.LOADING)
+    for row in ROWS:
+        able = [server for server in servers if row.names(known[servers[0]]) <= known[server]]
+        for shape in (shape for shape in row.shapes if options.only.search(row.title(shape))):
+            if able[1:]:
+                yield Case(row, shape, slots[shape], able, options)
+            else:
+                report(f"{row.title(shape)}: left out, because no peer has the command")
+
+
+def surviving(cases, action, ranking):
+    """The cases for which the action succeeds."""
+    for case in cases:
+        try:
+            action(case)
+            yield case
+        except Failure as failure:
+            ranking.fail(case.title, failure)
+
+
+def measure(options, ranking):
+    with lone_servers(*peers().values()) as servers:
+        cases = list(prepare(servers, options, ranking))
+        if not options.is_small:
+            cases = list(surviving(cases, Case.calibrate, ranking))
+        if options.profile:
+            for case in cases:
+                case.profile(options.profile)
+            return
+        for turn in turns("commands", options.rounds):
+            cases = list(surviving(cases, lambda case: case.measure(turn), ranking))
+    for case in cases:
+        ranking.add(case.title, case.costs, case.row.is_from_application)
