@@ -20,7 +20,9 @@ import Testing
     }
 
     /// Writes, flushes and copies until the disk fails.
-    private func live(_ kept: KeptStore, _ run: inout Run, _ generator: inout SplitMix64) {
+    private func live(
+        _ kept: KeptStore, _ run: inout Run, _ generator: inout SplitMix64, flushingOneIn: Int = 5
+    ) {
         do {
             run.digests[kept.store.offset] = kept.digest
             while true {
@@ -34,7 +36,7 @@ import Testing
                 while copied < 3_000, kept.store.copyNext(byteLimit: 100) { copied += 1 }
                 try kept.commit()
                 run.written = kept.store.offset
-                guard generator.below(5) == 0 else { continue }
+                guard generator.below(flushingOneIn) == 0 else { continue }
                 try kept.flush()
                 run.flushed = run.written
             }
@@ -80,6 +82,27 @@ import Testing
             live(kept, &run, &generator)
             volume.losePower(using: &generator)
         }
+    }
+
+    @Test func `kills and power cuts lose nothing flushed where records overwrite zeros`() throws {
+        var preparedCount = 0
+        for seed in 1...15 as ClosedRange<UInt64> {
+            var generator = SplitMix64(seed: seed)
+            let volume = SimVolume()
+            var run = Run()
+            for bootCount in 1...8 as ClosedRange<UInt64> {
+                volume.operationsUntilCrash = nil
+                let kept = try KeptStore(volume, flushesFirst: true)
+                expectKept(kept, from: run.flushed, run)
+                kept.use(.eighth)
+                kept.lead(since: bootCount)
+                volume.operationsUntilCrash = generator.below(200)
+                live(kept, &run, &generator, flushingOneIn: 1 + generator.below(2))
+                if kept.zeroCount > 0 { preparedCount += 1 }
+                if generator.chance(750) { volume.losePower(using: &generator) }
+            }
+        }
+        #expect(preparedCount >= 10)
     }
 
     /// - Parameter count: Of the writes in the flush that fails. Many take several segments.

@@ -33,6 +33,8 @@ final class KeptStore: AppendOnlyLogHost, FlushControl {
         var settings = AppendOnlyLogSettings()
         settings.segmentByteLimit = 2_000
         settings.baseByteLimit = 5_000
+        settings.preparedByteLimit = 2_048
+        settings.pageByteCount = 512
         return settings
     }
 
@@ -84,6 +86,9 @@ final class KeptStore: AppendOnlyLogHost, FlushControl {
         if keyspace == .databases { store.keyspace.follow(.everySlot(in: keyspace), at: .zero) }
     }
 
+    /// The node's cluster has this feature level.
+    func use(_ level: FeatureLevel) { journal.withBacklog { $0.level = level } }
+
     // MARK: The disk
 
     var disk: SimDisk { volume.root }
@@ -128,6 +133,7 @@ final class KeptStore: AppendOnlyLogHost, FlushControl {
         tick()
         if failure == nil, let flush = beginFlush() { complete(flush) }
         if let failure { throw Failure(message: failure) }
+        prepareSpace()
         writer.checkInvariants()
     }
 
@@ -142,6 +148,8 @@ final class KeptStore: AppendOnlyLogHost, FlushControl {
 
     var spillFiles: [String] { disk.sizes.keys.filter { $0.hasPrefix(SpillFile.prefix) } }
     var segments: [String] { ((try? disk.list()) ?? []).filter { $0.hasPrefix("keys-") } }
+    /// Bytes of the segments behind their records.
+    var zeroCount: Int { segments.reduce(-log.byteCount) { $0 + (disk.sizes[$1] ?? 0) } }
     var setAside: [SetAsideFiles] { (try? SetAsideFiles.list(on: disk)) ?? [] }
 
     /// Sets `count` keys of 50 bytes in one slot, and flushes after each ten.

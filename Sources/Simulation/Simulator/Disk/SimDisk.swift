@@ -43,6 +43,8 @@ package final class SimDisk: Disk {
     var capacity: Int?
     /// Of the capacity, what somebody else has taken.
     var foreignByteCount = 0
+    /// Whether the file system copies on write and is full, so that an overwrite finds no room.
+    var refusesOverwrites = false
 
     init(on volume: SimVolume) { self.volume = volume }
 
@@ -76,7 +78,9 @@ package final class SimDisk: Disk {
         precondition(offset <= file.cached.count, "a hole in \(name)")
         let end = offset + bytes.count
         let growth = max(0, end - file.cached.count)
-        guard volume.hasRoom(for: growth), growth <= space()?.available ?? .max else {
+        guard volume.hasRoom(for: growth), growth <= space()?.available ?? .max,
+            !refusesOverwrites || growth == bytes.count
+        else {
             throw DiskError(.write, file: name, reason: .full)
         }
         file.cached.replaceSubrange(offset..<min(end, file.cached.count), with: bytes)
