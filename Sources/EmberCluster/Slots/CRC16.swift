@@ -73,11 +73,20 @@ private func hashTag(of key: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
 }
 
 extension UnsafeRawBufferPointer {
-    /// The index of the first such byte from `start` on. This is a plain loop because the generic
-    /// `firstIndex(of:)` costs half as much as hashing a short key.
+    /// The index of the first such byte from `start` on. It tests eight bytes a step, because a
+    /// search byte by byte costs more than the checksum of the key.
     @inline(__always)
     fileprivate func position(of byte: UInt8, from start: Int) -> Int? {
+        let ones: UInt64 = 0x0101_0101_0101_0101
         var index = start
+        while index &+ 8 <= count {
+            let word = UInt64(littleEndian: loadUnaligned(fromByteOffset: index, as: UInt64.self))
+            let different = word ^ (UInt64(byte) &* ones)
+            // The lowest bit that is set belongs to the first byte that is zero.
+            let zeros = (different &- ones) & ~different & (ones &<< 7)
+            if zeros != 0 { return index &+ zeros.trailingZeroBitCount &>> 3 }
+            index &+= 8
+        }
         while index < count {
             if self[index] == byte { return index }
             index &+= 1

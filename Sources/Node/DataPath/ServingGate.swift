@@ -129,6 +129,12 @@ package struct ServingGate {
         return true
     }
 
+    /// Brings the next refresh nearer by the time of a command whose bytes say nothing about its
+    /// work. `APPEND`, for example, sometimes copies the whole value. 4 ns count as a byte.
+    package mutating func noteCommand(nanoseconds: Int64) {
+        nextRefresh &-= Int(truncatingIfNeeded: nanoseconds &>> 2)
+    }
+
     /// Whether the lease that was found at the last refresh is still valid.
     package func holdsLease(at now: Instant) -> Bool {
         routing.mayServe(at: now, leaseUntil: term.leaseDeadline)

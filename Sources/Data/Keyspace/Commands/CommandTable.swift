@@ -28,6 +28,8 @@ package struct CommandTable: @unchecked Sendable {
     private let names: UnsafePointer<FoldedName>
     /// Buckets of commands, or `vacant`; linear probing.
     private let buckets: UnsafePointer<UInt16>
+    /// The listed subcommands of each command, by index.
+    private let subcommandIDs: UnsafePointer<[CommandID]>
     /// The facts that every request needs, by index, eight to a cache line.
     let facts: UnsafePointer<CommandFacts>
     /// The functions that execute the commands of the keyspace, by index.
@@ -50,6 +52,9 @@ package struct CommandTable: @unchecked Sendable {
         all = UnsafeBufferPointer(start: Self.keep(specs), count: count)
         onKeys = Self.keep(commands.map { $0?.onKeys ?? .none })
         onKeyspace = Self.keep(commands.map { $0?.onKeyspace })
+        let subcommands = specs.filter { $0.container != nil && $0.isListed }
+        subcommandIDs = Self.keep(
+            specs.map { spec in subcommands.filter { $0.isSubcommand(of: spec) }.map(\.id) })
         let names = UnsafeMutablePointer<FoldedName>.allocate(capacity: count)
         let buckets = UnsafeMutablePointer<UInt16>.allocate(capacity: Self.bucketCount)
         let facts = UnsafeMutablePointer<CommandFacts>.allocate(capacity: count)
@@ -80,10 +85,13 @@ package struct CommandTable: @unchecked Sendable {
         return UnsafePointer(kept.baseAddress!)
     }
 
-    /// The id of a server's command must come from this table.
+    /// The id of a server's command must come from this table. The row is lent, so reading one of
+    /// its fields counts no references.
     package subscript(id: CommandID) -> CommandSpec {
-        precondition(id.index < all.count, "command \(id.index) is of another table")
-        return all[id.index]
+        unsafeAddress {
+            precondition(id.index < all.count, "command \(id.index) is of another table")
+            return all.baseAddress! + id.index
+        }
     }
 
     /// Returns the function for a command of the keyspace that names no keys.
@@ -123,11 +131,7 @@ package struct CommandTable: @unchecked Sendable {
     package func subcommand(
         named name: UnsafeRawBufferPointer, of container: CommandID
     ) -> CommandID? {
-        let container = self[container]
-        // From the end, because the subcommands of `CLUSTER` stand there.
-        return all.last {
-            equalsIgnoringCase(name, $0.name) && $0.isListed && $0.isSubcommand(of: container)
-        }?.id
+        subcommandIDs[container.index].last { equalsIgnoringCase(name, all[$0.index].name) }
     }
 
     /// In the order of `COMMAND`.

@@ -51,25 +51,34 @@ extension CommandTable {
     private func search(
         _ frame: CommandFrame, _ id: CommandID, in database: Database?
     ) -> KeyRouting {
-        guard let keys = self[id].keyPositions(in: frame), let first = keys.first else {
-            return .anywhere
+        var routing = KeyRouting.anywhere
+        let isValid = self[id].forEachKeyPosition(in: frame) { position in
+            let own = KeyRouting.slot(keySlot(frame[position], in: database))
+            routing = routing == .anywhere || routing == own ? own : .crossSlot
         }
-        let slot = keySlot(frame[first], in: database)
-        return keys.allSatisfy { keySlot(frame[$0], in: database) == slot }
-            ? .slot(slot) : .crossSlot
+        return isValid ? routing : .anywhere
     }
 }
 
 extension CommandSpec {
     /// Positions of the keys of a request; nil when it names them wrongly.
     package func keyPositions(in frame: CommandFrame) -> [Int]? {
-        if keys.count == 1, let finder = keys[0].finder { return Array(finder(frame).positions) }
         var positions: [Int] = []
-        for spec in keys {
-            guard let found = spec.positions(in: frame) else { return nil }
-            positions += found
+        return forEachKeyPosition(in: frame) { positions.append($0) } ? positions : nil
+    }
+
+    /// - Returns: False when the request names its keys wrongly. `body` may have seen some then.
+    @inline(__always)
+    fileprivate func forEachKeyPosition(in frame: CommandFrame, _ body: (Int) -> Void) -> Bool {
+        if keys.count == 1, let finder = keys[0].finder {
+            for position in finder(frame).positions { body(position) }
+            return true
         }
-        return positions
+        for spec in keys {
+            guard let found = spec.positions(in: frame) else { return false }
+            for position in found { body(position) }
+        }
+        return true
     }
 
     /// Returns the access that a request has to each key, by the position of the key.

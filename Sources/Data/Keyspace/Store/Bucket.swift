@@ -153,13 +153,19 @@ struct Bucket: Equatable {
     func forEach(_ body: (Entry) -> Void) {
         var bucket = self
         while true {
-            var taken = bucket.word & 0x7F
-            while taken != 0 {
-                body(bucket.entry(at: taken.trailingZeroBitCount))
-                taken &= taken &- 1
-            }
+            bucket.forEachOwn(body)
             guard let next = bucket.next else { return }
             bucket = next
+        }
+    }
+
+    /// The entries of this bucket, without those of its chain.
+    @inline(__always)
+    func forEachOwn(_ body: (Entry) -> Void) {
+        var taken = word & 0x7F
+        while taken != 0 {
+            body(entry(at: taken.trailingZeroBitCount))
+            taken &= taken &- 1
         }
     }
 

@@ -87,7 +87,7 @@ package struct KeyPrefetch: ~Copyable {
             let table = lookup.partition?.pointee.table(of: lookup.slot)
             guard let bucket = table?.pointee.home(of: lookup.hash) else { continue }
             group[index].bucket = bucket
-            ember_prefetch(bucket.base)
+            bucket.prefetch()
         }
         for index in group.indices { group[index].searchBucket() }
         for index in group.indices {
@@ -108,17 +108,27 @@ extension KeyPrefetch.Lookup {
         guard let searched = bucket else { return }
         entry = searched.likelyEntry(for: hash)
         if let entry {
-            // Head and key may lie in two cache lines.
-            ember_prefetch(entry.base)
-            ember_prefetch(entry.base + 47)
+            entry.prefetchKey()
         } else {
             bucket = searched.next
-            if let bucket { ember_prefetch(bucket.base) }
+            bucket?.prefetch()
         }
     }
 }
 
+extension Bucket {
+    @inline(__always)
+    func prefetch() { ember_prefetch(base) }
+}
+
 extension Entry {
+    /// Asks for the head and a short key, which may lie in two cache lines. It reads nothing.
+    @inline(__always)
+    func prefetchKey() {
+        ember_prefetch(base)
+        ember_prefetch(base + 47)
+    }
+
     /// Asks for the object, or for the start of the value. The processor goes on by itself when a
     /// command reads a longer one.
     @inline(__always)

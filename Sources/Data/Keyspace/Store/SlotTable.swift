@@ -225,7 +225,15 @@ extension SlotTable {
 
     func forEach(_ body: (Entry) -> Void) {
         guard count > 0 else { return }
-        for unit in 0...unitMask { forEach(in: unit, body) }
+        for unit in 0...unitMask {
+            prefetchEntries(in: (unit &+ 2) & unitMask)
+            forEach(in: unit, body)
+        }
+    }
+
+    /// A walk would otherwise wait for each entry in turn.
+    private func prefetchEntries(in unit: UInt32) {
+        forEachBucket(in: unit) { $0.forEachOwn { $0.prefetchKey() } }
     }
 
     private func forEach(in unit: UInt32, _ body: (Entry) -> Void) {
@@ -246,8 +254,11 @@ extension SlotTable {
     /// the first call to the last is shown, some perhaps twice.
     func scan(from cursor: UInt32, _ body: (Entry) -> Void) -> UInt32 {
         guard count > 0 else { return 0 }
+        let next = ((cursor | ~unitMask).bitReversed &+ 1).bitReversed
+        forEachBucket(in: next & unitMask) { $0.prefetch() }
+        prefetchEntries(in: cursor & unitMask)
         forEach(in: cursor & unitMask, body)
-        return ((cursor | ~unitMask).bitReversed &+ 1).bitReversed
+        return next
     }
 
     /// So many empty buckets take some tens of microseconds.

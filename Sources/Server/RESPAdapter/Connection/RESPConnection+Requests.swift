@@ -70,6 +70,7 @@ extension RESPConnection {
                     pause = .outputFull
                     break reading
                 }
+                if id?.mayTakeLong == true { thread.gate.noteCommand(nanoseconds: lap) }
                 if isTurnOver(at: consumed &+ reply.count, end: end), consumed < input.count {
                     pause = .turnOver
                     break reading
@@ -259,8 +260,6 @@ extension RESPConnection {
         var call = makeCall(id, frame, slot, database, thread.gate.writeByteLimit)
         if let route { call.hashedKey = route.firstKey }
         executeInKeyspace(call, into: &reply)
-        // `APPEND` sometimes copies the whole value, even for a few new bytes.
-        if id.mayTakeLong { thread.gate.nextRefresh = 0 }
     }
 
     /// Any command of the keyspace. A request that names the number of its keys wrongly has none,
@@ -277,7 +276,10 @@ extension RESPConnection {
         var call = makeCall(
             id, frame, routing.slot ?? HashSlot(0)!, database, thread.gate.diskByteLimit(for: id))
         call.flushReport = .passUnretained(thread.flushReport)
-        if id.mayTakeLong || !id.isKeyed { thread.gate.nextRefresh = 0 }
+        // A short write, such as `COPY`, may quickly use up the room on the disk.
+        if id.mayTakeLong && thread.gate.disk != .unlimited || !id.isKeyed {
+            thread.gate.nextRefresh = 0
+        }
         // This way is compiled for the locks of the node.
         if case .serve = verdict { return executeInKeyspace(call, into: &reply) }
         let gate = thread.gate
