@@ -140,6 +140,18 @@ import Testing
         }
     }
 
+    @Test(arguments: ["/v1/slots", "/v1/slots?state=assigned", "/v1/keyslot?key=bar"])
+    func `the next read after a change of slots shows it`(target: String) async throws {
+        try await RunningAPI.run { api in
+            let before = try await api.send(.get(target))
+            #expect(try await api.send(.get(target)).body == before.body)
+            let removal = Request.delete("/v1/slots/assignments?slots=5061&override=stops_writes")
+            #expect(try await api.send(removal).status == 200)
+            let after = try await api.send(.get(target))
+            #expect(after.status == 200 && after.body != before.body)
+        }
+    }
+
     @Test func `the metrics of shards follow the health`() async throws {
         try await RunningAPI.run { api in
             let series = "ember_shard_has_primary{shard_id=\"\(Exchanges.otherShard)\"}"
