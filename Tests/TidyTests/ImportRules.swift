@@ -23,7 +23,7 @@ enum ImportRules {
         "RDBFormat": ["EmberCluster", "RESPCodec", "CIsal"],
         "Keyspace": [
             "EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc", "CXXHash",
-            "DequeModule",
+            "DequeModule", "Synchronization",
         ],
         "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace"],
         "LuaSandbox": ["EmberCluster", "RESPCodec", "CLua"],

@@ -7,23 +7,32 @@ package enum RESPVersion: Int, Hashable, Sendable {
 /// Composes replies into one growable block of raw memory.
 ///
 /// A connection's handler composes everything that one read asked for, copies ``bytes`` out once,
-/// and calls ``removeAll()``. Types that RESP2 does not have are written the way Redis writes them
-/// for RESP2 clients.
+/// and calls ``removeAll()``; it takes large replies with ``takeParts(_:)``. Types that RESP2 does
+/// not have are written the way Redis writes them for RESP2 clients.
 ///
 /// Owner: one connection (or one I/O thread); not shared.
 public struct ReplyWriter: ~Copyable {
     /// Given back by ``removeAll()`` when a large reply made the block larger than this.
     private static let retainedCapacity = 256 << 10
+    /// The size of the block that follows a large one.
+    static let initialCapacity = 4_096
 
     /// A reply up to this size needs none of the memory that all clients share.
     private static let smallByteCount = 64 << 10
 
     /// Decides the form of nulls, maps, sets, doubles and verbatim strings.
     package var version: RESPVersion
-    private var base: UnsafeMutableRawPointer
-    private var capacity: Int
+    var base: UnsafeMutableRawPointer
+    var capacity: Int
+    /// Room for the replies that were last given away, in case the next ones are as large.
+    var expectedCapacity = 0
     /// Bytes composed so far.
-    package private(set) var count = 0
+    package internal(set) var count = 0
+    /// Whether large strings may be lent instead of copied. ``bytes`` has gaps in their place, so
+    /// the owner must use ``takeParts(_:)``.
+    package var acceptsLoans = false
+    /// In the order of their positions.
+    var loans: [Loan] = []
     /// Strings are left out while more bytes than this are composed. So one value of any size fits,
     /// and a request that names it many times takes no more memory than the limit and that value.
     package var byteLimit = Int.max
@@ -45,7 +54,10 @@ public struct ReplyWriter: ~Copyable {
         base = .allocate(byteCount: capacity, alignment: 16)
     }
 
-    deinit { base.deallocate() }
+    deinit {
+        for loan in loans { loan.bytes.release(loan.bytes.block) }
+        base.deallocate()
+    }
 
     package var isEmpty: Bool { count == 0 }
 
@@ -56,7 +68,8 @@ public struct ReplyWriter: ~Copyable {
     package mutating func removeAll() {
         count = 0
         dependency = 0
-        if capacity > Self.retainedCapacity { reallocate(capacity: 4_096) }
+        if !loans.isEmpty { releaseLoans(since: 0) }
+        if capacity > Self.retainedCapacity { reallocate(capacity: Self.initialCapacity) }
     }
 
     /// Raises ``dependency``.
@@ -71,6 +84,7 @@ public struct ReplyWriter: ~Copyable {
     package mutating func truncate(to mark: Int) {
         precondition(mark <= count, "mark \(mark) beyond \(count)")
         count = mark
+        if !loans.isEmpty { releaseLoans(since: mark) }
     }
 
     /// Writes an error in place of the reply that began at `mark` and has overflowed.
@@ -151,6 +165,7 @@ public struct ReplyWriter: ~Copyable {
     /// `start`: how a header is put before elements that had to be counted first.
     package mutating func bringForward(from start: Int, to mark: Int) {
         precondition(mark <= start && start <= count, "\(mark) <= \(start) <= \(count)")
+        precondition(loans.last?.end ?? 0 <= mark, "a lent string would move")
         let length = count - start
         reserve(length)
         (base + count).copyMemory(from: base + start, byteCount: length)
@@ -166,14 +181,17 @@ public struct ReplyWriter: ~Copyable {
     }
 
     /// A large value gets some room behind it, so that the next few bytes do not copy it again.
+    /// A reply of many elements skips the doublings that the last large one has needed.
     @inline(never)
     private mutating func grow(_ needed: Int) {
-        reallocate(capacity: max(capacity * 2, count + needed + needed / 16))
+        let expected = count > needed ? expectedCapacity : 0
+        expectedCapacity = 0
+        reallocate(capacity: max(capacity * 2, count + needed + needed / 16, expected))
     }
 
     private mutating func reallocate(capacity newCapacity: Int) {
         let larger = UnsafeMutableRawPointer.allocate(byteCount: newCapacity, alignment: 16)
-        larger.copyMemory(from: base, byteCount: count)
+        copyComposed(to: larger)
         base.deallocate()
         base = larger
         capacity = newCapacity

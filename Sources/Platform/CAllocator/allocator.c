@@ -68,6 +68,11 @@ void ember_allocator_disable_thread_cache(void) {
     mallctl("thread.tcache.enabled", NULL, NULL, &is_enabled, sizeof is_enabled);
 }
 
+void ember_allocator_keep_free_blocks(size_t byte_limit) {
+    // The option of this name does not reach the first arena, which starts with 8 MiB.
+    mallctl("arena.0.oversize_threshold", NULL, NULL, &byte_limit, sizeof byte_limit);
+}
+
 void ember_allocator_decay(void) { mallctl("arena.0.decay", NULL, NULL, NULL, 0); }
 
 void ember_allocator_purge(void) { mallctl("arena.0.purge", NULL, NULL, NULL, 0); }

@@ -45,6 +45,13 @@ package struct RawSocket: Sendable {
         context.fireChannelReadComplete()
     }
 
+    /// Reads past the pipeline. The end of the input and errors are left to the event loop.
+    ///
+    /// - Returns: The number of bytes that have arrived.
+    package func receive(into room: UnsafeMutableRawBufferPointer) -> Int {
+        max(0, recv(socket, room.baseAddress, room.count, Int32(MSG_DONTWAIT)))
+    }
+
     /// The next connection of a listener; nil if there is none. The caller owns it.
     package func accept() -> NIOBSDSocket.Handle? {
         let connection = Glibc.accept(socket, nil, nil)

@@ -102,7 +102,8 @@ package struct KeyspaceUnit: ~Copyable {
                 "\(call.command) in slot \(call.slot), in a unit of slot \(slot)")
         }
         if call.command.isKeyed {
-            keyspace.executeKeyed(call, into: &reply)
+            // A transaction reads and moves its replies, and may take its writes back in place.
+            reply.withoutLoans { keyspace.executeKeyed(call, into: &$0) }
         } else {
             keyspace.executeSpanning(call, into: &reply)
         }

@@ -42,7 +42,7 @@ package final class Savepoint {
         let composed = partition.effects?.composedByteCount ?? 0
         budget.prepare(for: call, memoryLimit: partition.memory.limitOfStore)
         partition.unitBudget = budget
-        partition.execute(call, into: &reply)
+        reply.withoutLoans { partition.execute(call, into: &$0) }
         budget = partition.unitBudget.take() ?? budget
         guard partition.changes != changes else { return }
         // In a store without a sink the request stands for its effects.

@@ -12,7 +12,8 @@
 //     16  key, then value
 //
 // In a wide entry the sizes do not fit into these bits. They follow as three UInt32 at 16: key
-// bytes, value bytes, value capacity. Its key begins at 28.
+// bytes, value bytes, value capacity. Its key begins at 28. A large block ends with the number of
+// its holders; see Entry+Loans.swift.
 //
 // The value is a string, a small collection in packed form, or a reference to a `ValueObject` and
 // the sizes that are counted for it. A value is overwritten in place while it fits; otherwise the
@@ -35,7 +36,12 @@ struct Entry: Equatable {
     ) -> Entry {
         var byteCount = allocationSize(for: headerBytes + key.count + valueBytes)
         let isWide = byteCount >= 512 || key.count >= 256
-        if isWide { byteCount = allocationSize(for: wideHeaderBytes + key.count + valueBytes) }
+        var trailerBytes = 0
+        if isWide {
+            let needed = wideHeaderBytes + key.count + valueBytes
+            if needed > unsharedByteLimit { trailerBytes = holderCountBytes }
+            byteCount = allocationSize(for: needed + trailerBytes)
+        }
         let entry = Entry(base: allocateBlock(byteCount: byteCount))
         entry.store(hash, at: 0)
         entry.store(noExpiry, at: 4)
@@ -43,7 +49,8 @@ struct Entry: Equatable {
         if isWide {
             entry.store(UInt32(key.count), at: 16)
             entry.store(UInt32(0), at: 20)
-            entry.store(UInt32(byteCount - wideHeaderBytes - key.count), at: 24)
+            entry.store(UInt32(byteCount - wideHeaderBytes - key.count - trailerBytes), at: 24)
+            if trailerBytes > 0 { entry.setFirstHolder() }
         } else {
             word |= UInt64(truncatingIfNeeded: byteCount &<< 38 | key.count &<< 47)
         }
@@ -54,8 +61,9 @@ struct Entry: Equatable {
         return entry
     }
 
-    /// Frees the block. The caller has dealt with the object, if there is one.
-    func freeBlock() { deallocateBlock(base) }
+    /// Frees the block, now or when the replies that send it have left. The caller has dealt with
+    /// the object, if there is one.
+    func freeBlock() { if countsHolders { removeHolder() } else { deallocateBlock(base) } }
 
     /// Frees the block and releases the object.
     func free() {
@@ -65,9 +73,10 @@ struct Entry: Equatable {
 
     /// A block with the same bytes. It takes over the object, if there is one.
     func copyBlock() -> Entry {
-        let copy = allocateBlock(byteCount: blockByteCount)
-        copy.copyMemory(from: base, byteCount: valueBase + valueCount - base)
-        return Entry(base: copy)
+        let copy = Entry(base: allocateBlock(byteCount: blockByteCount))
+        copy.base.copyMemory(from: base, byteCount: valueBase + valueCount - base)
+        if countsHolders { copy.setFirstHolder() }
+        return copy
     }
 
     var hash: UInt32 { load(at: 0) }
@@ -114,8 +123,13 @@ struct Entry: Equatable {
         return Int(load(at: 24, as: UInt32.self))
     }
 
-    @inline(__always) var blockByteCount: Int {
-        isWide ? Self.wideHeaderBytes &+ keyCount &+ valueCapacity : bits(42, 5) &<< 4
+    @inline(__always) var blockByteCount: Int { isWide ? wideBlockByteCount : bits(42, 5) &<< 4 }
+
+    /// Reads only fields that never change, so it needs no lock. The rounding adds the number of
+    /// holders, if the block has one.
+    @inline(__always) var wideBlockByteCount: Int {
+        let sizes = Int(load(at: 16, as: UInt32.self)) &+ Int(load(at: 24, as: UInt32.self))
+        return (Self.wideHeaderBytes &+ sizes &+ 15) & ~15
     }
 
     /// Memory of the block and of its object.

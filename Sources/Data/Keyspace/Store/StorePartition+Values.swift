@@ -76,7 +76,7 @@ extension StorePartition {
         let needed = range.lowerBound + count + rest
         let isAppended = range.lowerBound == old.valueCount
         let wastes = needed < old.valueCount && capacity > 128 && needed < capacity / 2
-        var moves = needed > capacity || wastes
+        var moves = needed > capacity || wastes || !isAppended && old.isLent
         if !moves, !isAppended, contents.pins.holds(old) {
             moves = count != range.count || !contents.pins.admitPatch(of: old, range)
         }
@@ -163,7 +163,7 @@ extension StorePartition {
         let capacity = entry.valueCapacity
         // A block that would be half empty is given back, as in `splice`.
         guard value.count <= capacity, capacity <= 64 || value.count > capacity / 2,
-            !contents.pins.holds(entry)
+            !contents.pins.holds(entry), !entry.isLent
         else { return move(entry, withString: value) }
         entry.setValue(value)
         return entry

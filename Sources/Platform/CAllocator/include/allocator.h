@@ -3,6 +3,7 @@
 #define EMBER_ALLOCATOR_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 // The memory of the whole process, in bytes.
 struct ember_allocator_usage {
@@ -26,6 +27,9 @@ bool ember_allocator_should_move(const void *_Nonnull address);
 // From now on the blocks of the calling thread come straight from the slabs, and go straight back.
 // With a cache, a copy would get the place that the last copy has left.
 void ember_allocator_disable_thread_cache(void);
+
+// From now on a freed block below this size keeps its pages, until they decay or are purged.
+void ember_allocator_keep_free_blocks(size_t byte_limit);
 
 // Returns the free pages to the kernel that have been unused for some seconds.
 void ember_allocator_decay(void);

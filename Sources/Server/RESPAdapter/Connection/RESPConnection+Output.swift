@@ -29,8 +29,22 @@ extension RESPConnection {
         let dependency = thread.reply.dependency
         guard count > 0 else { return endWithoutReplies() }
         countOutput(count)
+        guard count <= OutputPool.retainedCapacity else {
+            return writeLarge(after: dependency, context)
+        }
         let output = thread.outputs.buffer(with: thread.reply.bytes, context.channel.allocator)
         thread.reply.removeAll()
+        write(output, after: dependency)
+    }
+
+    /// The first part is held like any reply, and the others wait behind it.
+    @inline(never)
+    private func writeLarge(after dependency: UInt64, _ context: ChannelHandlerContext) {
+        for part in takeLargeReplies(context) { write(part, after: dependency) }
+    }
+
+    @inline(__always)
+    private func write(_ output: ByteBuffer, after dependency: UInt64) {
         let effects = server.serving.effects
         let offset = thread.dependencies.hasKeys ? effects.unsafeOffset(for: dependency) : nil
         guard offset == nil, !outbound.hasHeldReplies else {

@@ -138,15 +138,19 @@ final class RESPConnection: ChannelInboundHandler {
         thread.probe.noteRequest(on: thread)
         if backlog.readableBytes == 0, inbound.acceptsRequests {
             serve(&input, context)
-            if input.readableBytes > 0 { backlog = input }
+            guard input.readableBytes > 0 else { return }
+            backlog = input
+            if readAnnounced(announcedByteCount, context) {
+                announcedByteCount = 0
+                serveBacklog(context)
+            }
         } else if !inbound.isClosing {
             // Moving the unread bytes is worth the cost only when they are the smaller part.
             if backlog.readerIndex > backlog.readableBytes { backlog.discardReadBytes() }
             let size = exchange(&announcedByteCount, with: 0)
-            if let capacity = bufferCapacity(for: size, received: backlog.readableBytes) {
-                backlog.reserveCapacity(backlog.readerIndex + capacity)
-            }
+            if size > 0 { reserveAnnounced(size, arriving: input.readableBytes, context) }
             backlog.writeBuffer(&input)
+            readAnnounced(size, context)
             serveBacklog(context)
         }
     }

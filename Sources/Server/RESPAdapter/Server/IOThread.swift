@@ -33,7 +33,7 @@ struct ReplyDependencies {
 struct OutputPool {
     /// Above these a buffer is not kept for the next turn: together, 2 MiB for each loop.
     private static let countLimit = 128
-    private static let retainedCapacity = 16 << 10
+    static let retainedCapacity = 16 << 10
 
     private var buffers: [ByteBuffer] = []
     private var usedCount = 0
@@ -139,6 +139,7 @@ final class IOThread: @unchecked Sendable {
         busy = BusyResponder(server)
         let held = HeldOutput(server, on: eventLoop, executor: executor)
         self.held = held
+        reply.acceptsLoans = true
         reply.spareByteCount = { [memory = server.memory] in memory.spareReplyBytes }
         server.serving.effects.onRelease { [weak held] in held?.wake() }
         eventLoop.execute { Self.own.currentValue = self }

@@ -1,8 +1,12 @@
+import EmberCluster
+
 /// Decides when the keys are defragmented, how fast, and when free pages go back to the kernel.
 struct DefragmentationPolicy {
     /// Fragmented bytes that the last pass could not reduce, because they are not among the keys.
     private var residue = 0
     private var fragmentedAtStart = 0
+    /// The largest request or reply of the last second.
+    private var transfer = (byteCount: 0, until: Instant.zero)
 
     /// Whether enough is fragmented for a pass: a twentieth of the memory, and at least 8 MiB.
     mutating func startsPass(_ usage: AllocatorUsage) -> Bool {
@@ -24,10 +28,17 @@ struct DefragmentationPolicy {
         usage.fragmented - residue > 3 * Self.tolerance(usage) ? work : work * 4
     }
 
+    /// - Parameter byteCount: Of the largest request or reply since the last call.
+    mutating func noteTransfer(of byteCount: Int, at now: Instant) {
+        guard byteCount >= transfer.byteCount || now >= transfer.until else { return }
+        transfer = (byteCount, now.advanced(by: .seconds(1)))
+    }
+
     /// Whether free pages go back at once. Fewer stay for some seconds, because large requests use
-    /// them again and would otherwise pay for page faults.
-    static func purges(_ usage: AllocatorUsage) -> Bool {
-        usage.dirty > max(32 << 20, usage.allocated / 32)
+    /// them again and would otherwise pay for page faults. While large values come and go, the
+    /// buffers for one of them stay too.
+    func purges(_ usage: AllocatorUsage) -> Bool {
+        usage.dirty > max(32 << 20, usage.allocated / 32) + min(4 * transfer.byteCount, 256 << 20)
     }
 
     /// The time between two checks. A small process cannot waste much, and should be idle.

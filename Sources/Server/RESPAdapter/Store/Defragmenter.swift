@@ -13,6 +13,8 @@ import Synchronization
 final class Defragmenter: Sendable {
     /// Blocks of one step. Clients of the partition wait meanwhile, for about 50 microseconds.
     private static let stepWorkLimit = 128
+    /// A freed block of this size goes back to the kernel at once, and not with the next check.
+    private static let freeBlockByteLimit = 512 << 20
 
     /// Redis' `activedefrag`. Free pages are returned without it too.
     let isEnabled = Atomic(true)
@@ -22,6 +24,8 @@ final class Defragmenter: Sendable {
     let movedCount = Atomic(0)
     let keptCount = Atomic(0)
     let isPurgeRequested = Atomic(false)
+    /// The size of the largest request or reply since the last check.
+    private let transferByteCount = Atomic(0)
     private let isStopped = Atomic(false)
     private let partitions: LockedPartitions
 
@@ -32,17 +36,24 @@ final class Defragmenter: Sendable {
     /// The thread ends within a second. Nobody waits for that.
     func stop() { isStopped.store(true, ordering: .relaxed) }
 
+    /// A request or reply of this size has needed buffers, and the next one may need them again.
+    func noteTransfer(of byteCount: Int) {
+        guard byteCount > transferByteCount.load(ordering: .relaxed) else { return }
+        transferByteCount.max(byteCount, ordering: .relaxed)
+    }
+
     var mayMove: Bool {
         isEnabled.load(ordering: .relaxed) && !isStopped.load(ordering: .relaxed)
     }
 
     private func run() {
         ember_allocator_disable_thread_cache()
+        ember_allocator_keep_free_blocks(Self.freeBlockByteLimit)
         var policy = DefragmentationPolicy()
         while !isStopped.load(ordering: .relaxed) {
-            let usage = releaseFreePages()
+            let usage = releaseFreePages(&policy)
             if mayMove, policy.startsPass(usage) {
-                let movedByteCount = runPass(policy, usage)
+                let movedByteCount = runPass(&policy, usage)
                 policy.finishPass(movedByteCount: movedByteCount, .current)
             } else {
                 Self.sleep(for: DefragmentationPolicy.checkInterval(usage))
@@ -51,10 +62,12 @@ final class Defragmenter: Sendable {
     }
 
     /// - Returns: The usage before that.
-    private func releaseFreePages() -> AllocatorUsage {
+    private func releaseFreePages(_ policy: inout DefragmentationPolicy) -> AllocatorUsage {
+        policy.noteTransfer(
+            of: transferByteCount.exchange(0, ordering: .relaxed), at: NodeClock.now())
         let usage = AllocatorUsage.current
         let isRequested = isPurgeRequested.exchange(false, ordering: .relaxed)
-        if isRequested || DefragmentationPolicy.purges(usage) {
+        if isRequested || policy.purges(usage) {
             ember_allocator_purge()
         } else {
             ember_allocator_decay()
@@ -65,7 +78,7 @@ final class Defragmenter: Sendable {
     /// Walks all keys once. Each round takes one step in each partition, and then pauses.
     ///
     /// - Returns: The bytes that have moved.
-    private func runPass(_ policy: DefragmentationPolicy, _ initial: AllocatorUsage) -> Int {
+    private func runPass(_ policy: inout DefragmentationPolicy, _ initial: AllocatorUsage) -> Int {
         isRunning.store(true, ordering: .relaxed)
         defer { isRunning.store(false, ordering: .relaxed) }
         var cursors = Array(
@@ -85,7 +98,7 @@ final class Defragmenter: Sendable {
             Self.sleep(for: policy.pause(after: work, usage))
             if checkedAt.duration(to: NodeClock.now()) >= DefragmentationPolicy.checkInterval(usage)
             {
-                usage = releaseFreePages()
+                usage = releaseFreePages(&policy)
                 checkedAt = NodeClock.now()
             }
         }

@@ -7,11 +7,11 @@ extension PartitionView {
             let end = integerArgument(call.arguments[3], into: &reply),
             let lookup = find(call, 1, as: .string, into: &reply)
         else { return }
-        guard let value = lookup.entry?.value, start >= 0 || end >= 0 || start <= end else {
+        guard let entry = lookup.entry, start >= 0 || end >= 0 || start <= end else {
             return reply.bulk("")
         }
-        let range = stringRange(from: start, through: end, count: value.count)
-        reply.bulk(UnsafeRawBufferPointer(rebasing: value[range]))
+        let range = stringRange(from: start, through: end, count: entry.valueCount)
+        reply.bulk(UnsafeRawBufferPointer(rebasing: entry.value[range]), of: entry)
     }
 
     /// `SETRANGE key offset value`

@@ -22,7 +22,7 @@ extension PartitionView {
         forEachKey(of: call) { view, call, position in
             // Redis: a value of another type counts as missing.
             if let entry = view.find(call, position).entry, entry.type == .string {
-                reply.bulk(entry.value)
+                reply.bulk(entry.value, of: entry)
             } else {
                 reply.null()
             }
@@ -138,7 +138,7 @@ extension PartitionView {
     @inline(__always)
     private func writeValue(at lookup: Lookup, into reply: inout ReplyWriter) {
         if let entry = lookup.entry {
-            reply.bulk(entry.value)
+            reply.bulk(entry.value, of: entry)
         } else {
             reply.null()
         }
