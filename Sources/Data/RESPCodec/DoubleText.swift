@@ -63,28 +63,8 @@ package func withDoubleText<Result>(
 /// without trailing zeros.
 package func withFixedText(_ value: Double, _ body: (UnsafeRawBufferPointer) -> Void) {
     withUnsafeTemporaryAllocation(byteCount: Int(EMBER_FIXED_BYTES), alignment: 1) { text in
-        body(UnsafeRawBufferPointer(rebasing: text[..<writeFixed(value, to: text)]))
+        body(UnsafeRawBufferPointer(rebasing: text[..<ember_write_fixed(value, text.baseAddress)]))
     }
-}
-
-/// One short request can ask for two million coordinates, which take `printf` seconds.
-private func writeFixed(_ value: Double, to text: UnsafeMutableRawBufferPointer) -> Int {
-    let target = text.baseAddress!
-    guard (-50...10).contains(value.exponent) else { return ember_write_fixed(value, target) }
-    let start = value.sign == .minus ? 1 : 0
-    text[0] = UInt8(ascii: "-")
-    let point = start + writeDigits(UInt64(value.magnitude), to: target + start)
-    // The fraction in units of 2^-shift. It rounds neither to 0 nor to 1 at these exponents.
-    let shift = 52 - value.exponent
-    let mask = UInt128(1) << shift - 1
-    let bits = UInt128(value.significandBitPattern | 1 << 52) & mask
-    guard bits != 0 else { return point }
-    let scaled = bits * 100_000_000_000_000_000
-    let digits = UInt64(scaled >> shift)
-    let rest = scaled & mask
-    let half = mask / 2 + 1
-    let roundsUp = rest > half || rest == half && digits % 2 == 1
-    return point + writeFraction(roundsUp ? digits + 1 : digits, decimals: 17, to: target + point)
 }
 
 private func writeDouble(_ value: Double, to text: UnsafeMutableRawBufferPointer) -> Int {
@@ -100,9 +80,28 @@ private func writeDouble(_ value: Double, to text: UnsafeMutableRawBufferPointer
         target.copyMemory(from: word.utf8Start, byteCount: 3)
         return start + 3
     }
+    if let count = writeShort(magnitude, decimals: 6, scale: 1_000_000, to: target)
+        ?? writeShort(magnitude, decimals: 3, scale: 1_000, to: target)
+    {
+        return start + count
+    }
     var decimal = ShortestDecimal()
     magnitude.write(to: &decimal)
     return start + decimal.writeText(to: target)
+}
+
+/// Writes a number that is not whole, if it has at most so many decimal places and 15 digits. No
+/// two such numbers are the same double, so digits that read back as the value are the fewest.
+@inline(__always)
+private func writeShort(
+    _ magnitude: Double, decimals: Int, scale: UInt64, to target: UnsafeMutableRawPointer
+) -> Int? {
+    let scaled = magnitude * Double(scale)
+    guard scaled < 1e15 else { return nil }
+    let digits = Int64(scaled + 0.5)
+    guard Double(digits) / Double(scale) == magnitude else { return nil }
+    let point = writeDigits(UInt64(digits) / scale, to: target)
+    return point + writeFraction(UInt64(digits) % scale, decimals: decimals, to: target + point)
 }
 
 /// A positive number as `digits` times ten to the `exponent`. The standard library finds them.
@@ -153,12 +152,18 @@ private struct ShortestDecimal: TextOutputStream {
         return end + 2 + writeDigits(UInt64(power.magnitude), to: target + end + 2)
     }
 
-    /// Writes the digits with so many of them behind the point; at most 19.
+    /// Writes the digits with so many of them behind the point.
     private func write(decimals: Int, to target: UnsafeMutableRawPointer) -> Int {
-        let scale = (0..<decimals).reduce(UInt64(1)) { scale, _ in scale &* 10 }
-        let point = writeDigits(digits / scale, to: target)
-        guard decimals > 0 else { return point }
-        return point + writeFraction(digits % scale, decimals: decimals, to: target + point)
+        let point = digitCount(digits) - decimals
+        guard point > 0 else {
+            target.storeBytes(of: UInt8(ascii: "0"), as: UInt8.self)
+            return 1 + writeFraction(digits, decimals: decimals, to: target + 1)
+        }
+        let count = writeDigits(digits, to: target)
+        guard decimals > 0 else { return count }
+        (target + point + 1).copyMemory(from: target + point, byteCount: decimals)
+        target.storeBytes(of: UInt8(ascii: "."), toByteOffset: point, as: UInt8.self)
+        return count + 1
     }
 }
 

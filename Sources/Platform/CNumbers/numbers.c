@@ -2,8 +2,10 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <float.h>
 #include <math.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,8 +24,46 @@ ember_scanned_double ember_scan_double(const void *text, long count) {
     return scanned;
 }
 
+// Writes at least `width` digits. Returns their number.
+static int write_digits(uint64_t value, int width, char *target) {
+    char digits[20];
+    int start = sizeof digits;
+    for (; value > 0 || width > 0; value /= 10, width--) digits[--start] = '0' + value % 10;
+    memcpy(target, digits + start, sizeof digits - start);
+    return sizeof digits - start;
+}
+
+// `%.17Lf` by integer arithmetic, for a value that fits into 63 bits before the point and 128 bits
+// behind it. Otherwise returns 0. One short request can ask for two million coordinates, which
+// take `printf` seconds.
+static long write_17_places(long double value, char *target) {
+    const uint64_t scale = 100000000000000000;
+    long double rest = fabsl(value);
+    if (!(rest < 0x1p63L)) return 0;
+    // These steps are exact.
+    uint64_t whole = rest;
+    rest = (rest - whole) * 0x1p64L;
+    uint64_t high = rest;
+    rest = (rest - high) * 0x1p64L;
+    uint64_t low = rest;
+    if (rest != low) return 0;
+
+    unsigned __int128 tail = (unsigned __int128)low * scale;
+    unsigned __int128 scaled = (unsigned __int128)high * scale + (tail >> 64);
+    uint64_t places = scaled >> 64, remainder = scaled, half = 1ULL << 63;
+    bool is_tie = remainder == half && (uint64_t)tail == 0;
+    places += is_tie ? places % 2 : remainder >= half;
+
+    long count = 0;
+    if (signbit(value)) target[count++] = '-';
+    count += write_digits(whole + places / scale, 1, target + count);
+    target[count++] = '.';
+    return count + write_digits(places % scale, 17, target + count);
+}
+
 static long write_fixed(long double value, char *target) {
-    long count = snprintf(target, EMBER_FIXED_BYTES, "%.17Lf", value);
+    long count = write_17_places(value, target);
+    if (count == 0) count = snprintf(target, EMBER_FIXED_BYTES, "%.17Lf", value);
     while (target[count - 1] == '0') count--;
     if (target[count - 1] == '.') count--;
     if (count != 2 || memcmp(target, "-0", 2) != 0) return count;
@@ -37,7 +77,31 @@ long ember_write_six_places(double value, void *target) {
     return snprintf(target, EMBER_FIXED_BYTES, "%f", value);
 }
 
+// Reads up to 19 digits with an optional point. The digits and the power of ten are exact in 64
+// bits, so their quotient is rounded correctly.
+static bool parse_short_decimal(const char *text, long count, long double *value) {
+    if (LDBL_MANT_DIG < 64 || count == 0 || count > 21) return false;
+    uint64_t digits = 0, scale = 1;
+    int digit_count = 0;
+    bool is_negative = text[0] == '-', has_point = false;
+    for (long index = is_negative; index < count; index++) {
+        if (text[index] >= '0' && text[index] <= '9') {
+            digits = digits * 10 + (text[index] - '0');
+            digit_count++;
+            if (has_point) scale *= 10;
+        } else {
+            if (text[index] != '.' || has_point) return false;
+            has_point = true;
+        }
+    }
+    if (digit_count == 0 || digit_count > 19) return false;
+    long double magnitude = (long double)digits / scale;
+    *value = is_negative ? -magnitude : magnitude;
+    return true;
+}
+
 static bool parse_long_double(const char *text, long count, long double *value) {
+    if (parse_short_decimal(text, count, value)) return true;
     char copy[EMBER_FIXED_BYTES];
     if (count == 0 || count >= EMBER_FIXED_BYTES || isspace((unsigned char)text[0])) return false;
     memcpy(copy, text, count);
