@@ -41,6 +41,16 @@ extension ValueObject {
     }
 }
 
+extension Entry {
+    /// Like ``object(as:)``, but counts no reference. The entry must keep its object meanwhile.
+    @inline(__always)
+    func withObject<Object: ValueObject, Result>(
+        as _: Object.Type, _ body: (Object) -> Result
+    ) -> Result {
+        Unmanaged<Object>.fromOpaque(reference.toOpaque())._withUnsafeGuaranteedRef(body)
+    }
+}
+
 /// A value at one moment, which is written in pieces while clients change the original.
 protocol ValueSnapshot {
     /// Writes about one chunk, and releases it.

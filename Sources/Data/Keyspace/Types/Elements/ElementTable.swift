@@ -46,6 +46,13 @@ struct ElementTable {
     /// fall into the same bucket of another, which is slow.
     init(seed: HashSeed) { self.seed = seed }
 
+    /// Begins with the buckets that so many elements need, which spares their splits. The caller
+    /// adds at least that many.
+    init(seed: HashSeed, expectedCount: Int) {
+        self.init(seed: seed)
+        while expectedCount > bucketCount * Self.loadMax { split() }
+    }
+
     /// Memory of the table in bytes; allocator overhead is estimated.
     var byteCount: Int { elementBytes &+ 8 &* bucketCount &+ 80 &* pages.count &+ 48 }
 
@@ -59,6 +66,7 @@ struct ElementTable {
             hash: hash, bucket: index, position: bucket(index)?.find(name, tag: Self.tag(of: hash)))
     }
 
+    @inline(__always)
     func value(of name: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? { lookup(name).value }
 
     /// Neither the name nor the value may point into this table.

@@ -15,6 +15,9 @@ extension ElementTable: ElementSource {}
 struct ListedElements: ElementSource {
     var pairs: [ElementPair] = []
 
+    /// Has room for the usual packed value, so that the list seldom grows.
+    init() { pairs.reserveCapacity(128) }
+
     var count: Int { pairs.count }
 
     func forEach(_ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void) {
@@ -32,7 +35,9 @@ extension ElementSource {
         _ wanted: Int, using generator: inout some RandomNumberGenerator,
         _ body: (ElementPair) -> Void
     ) {
+        let count = count
         guard wanted > count / 3 else {
+            guard wanted > 32 else { return sampleFew(wanted, using: &generator, body) }
             var seen = Set<UnsafeRawPointer?>(minimumCapacity: wanted)
             while seen.count < wanted {
                 let pair = random(using: &generator)
@@ -49,6 +54,23 @@ extension ElementSource {
                 missing -= 1
             }
             left -= 1
+        }
+    }
+
+    /// A search in a short list is faster than hashing, and allocates nothing.
+    private func sampleFew(
+        _ wanted: Int, using generator: inout some RandomNumberGenerator,
+        _ body: (ElementPair) -> Void
+    ) {
+        withUnsafeTemporaryAllocation(of: UnsafeRawPointer?.self, capacity: wanted) { seen in
+            var count = 0
+            while count < wanted {
+                let pair = random(using: &generator)
+                guard !seen[..<count].contains(pair.name.baseAddress) else { continue }
+                seen.initializeElement(at: count, to: pair.name.baseAddress)
+                count += 1
+                body(pair)
+            }
         }
     }
 }

@@ -20,19 +20,45 @@ struct GeoArea {
 
     let centre: GeoPoint
     let shape: GeoShape
+    private let centreCosine: Double
+    /// No point of the area differs from the centre by more degrees. Most candidates fail this
+    /// test, which needs no sines.
+    private let latitudeReach: Double
+    private var longitudeReach = 180.0
+
+    init(centre: GeoPoint, shape: GeoShape) {
+        self.centre = centre
+        self.shape = shape
+        centreCosine = centre.latitudeCosine
+        // The margin is far above any rounding, so only the exact test decides at the edge.
+        func angle(_ length: Double) -> Double {
+            (length * shape.metresPerUnit * 1.001 + 1) / GeoPoint.earthRadius
+        }
+        let unit = GeoPoint.radiansPerDegree
+        latitudeReach = angle(shape.halfHeight) / unit
+        // A degree of longitude is shortest at the edge that is nearest to a pole.
+        let edge = abs(centre.latitude) + latitudeReach
+        guard edge < 89, angle(shape.halfWidth) < 1 else { return }
+        let sine = ember_sin(angle(shape.halfWidth) / 2) / ember_cos(edge * unit)
+        if sine < 1 { longitudeReach = 2 * ember_asin(sine) / unit }
+    }
 
     /// Metres from the centre; nil for a point outside.
     func distance(to point: GeoPoint) -> Double? {
+        let across = abs(point.longitude - centre.longitude)
+        guard abs(point.latitude - centre.latitude) <= latitudeReach,
+            min(across, 360 - across) <= longitudeReach
+        else { return nil }
         let reach = shape.halfWidth * shape.metresPerUnit
         guard shape.isBox else {
-            let distance = centre.distance(to: point)
+            let distance = centre.distance(to: point, cosine: centreCosine)
             return distance <= reach ? distance : nil
         }
         let level = GeoPoint(longitude: centre.longitude, latitude: point.latitude)
         guard point.northSouthDistance(to: centre) <= shape.halfHeight * shape.metresPerUnit,
             point.distance(to: level) <= reach
         else { return nil }
-        return centre.distance(to: point)
+        return centre.distance(to: point, cosine: centreCosine)
     }
 
     /// Up to nine cells that cover the area: that of the centre, and its neighbours.
@@ -50,6 +76,7 @@ struct GeoArea {
             middle = GeoCell(around: centre, level: level)
         }
         var cells: [GeoCell] = []
+        cells.reserveCapacity(Self.directions.count)
         for (east, north) in Self.directions {
             let isOutside =
                 north < 0 && middle.southWest.latitude < low.latitude

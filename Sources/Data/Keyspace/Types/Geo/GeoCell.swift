@@ -34,12 +34,17 @@ struct GeoPoint {
     }
 
     /// In metres along a great circle, by the haversine formula.
-    func distance(to other: GeoPoint) -> Double {
+    func distance(to other: GeoPoint) -> Double { distance(to: other, cosine: latitudeCosine) }
+
+    var latitudeCosine: Double { ember_cos(latitude * Self.radiansPerDegree) }
+
+    /// The same, for a caller that has kept the ``latitudeCosine`` of this point.
+    func distance(to other: GeoPoint, cosine: Double) -> Double {
         let unit = Self.radiansPerDegree
         let across = ember_sin((other.longitude * unit - longitude * unit) / 2)
         guard across != 0 else { return northSouthDistance(to: other) }
         let along = ember_sin((other.latitude * unit - latitude * unit) / 2)
-        let narrowing = ember_cos(latitude * unit) * ember_cos(other.latitude * unit)
+        let narrowing = cosine * other.latitudeCosine
         let haversine = along * along + narrowing * across * across
         return 2 * Self.earthRadius * ember_asin(min(haversine, 1).squareRoot())
     }

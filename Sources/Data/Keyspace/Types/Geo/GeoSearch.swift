@@ -52,6 +52,7 @@ struct GeoSearch {
         let area = GeoArea(centre: centre, shape: shape)
         let enough = takesAny ? count ?? .max : .max
         var matches: [Match] = []
+        matches.reserveCapacity(min(set.count, 32))
         for cell in area.cells where matches.count < enough {
             let ranks = set.ranks(
                 from: SortedSetBound(score: cell.scores.lowerBound, isBehindEqual: false),
@@ -68,9 +69,9 @@ struct GeoSearch {
         case .descending: matches.sort { $0.distance > $1.distance }
         case nil: break
         }
-        return matches.prefix(count ?? .max).map {
-            Match(member: $0.member, distance: $0.distance / shape.metresPerUnit)
-        }
+        matches.removeLast(max(0, matches.count - (count ?? .max)))
+        for index in matches.indices { matches[index].distance /= shape.metresPerUnit }
+        return matches
     }
 
     // MARK: Arguments

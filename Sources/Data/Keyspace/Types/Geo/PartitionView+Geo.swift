@@ -70,14 +70,14 @@ extension PartitionView {
         }
         let effectByteCount = matches.reduce(0) { $0 + $1.member.name.count + 48 }
         guard admitEffects(effectByteCount, call, into: &reply) else { return }
-        var builder = SortedSetBuilder(context)
-        for match in matches {
-            let score = search.storesDistance ? match.distance : match.member.score
-            builder.add(Element(match.member.name, score: score))
+        var members = matches.map {
+            ScoredMember(
+                $0.member.name, score: search.storesDistance ? $0.distance : $0.member.score)
         }
+        members.sortAsSet()
         let name: StaticString = form == .searchAndStore ? "geosearchstore" : "georadiusstore"
         let entry = storeResult(
-            builder.finish(), count: builder.count, call, at: destination,
+            .sortedSet(context, ordered: members), count: members.count, call, at: destination,
             event: (.sortedSet, name), into: &reply)
         if let entry { propagateMembers(of: entry) }
     }

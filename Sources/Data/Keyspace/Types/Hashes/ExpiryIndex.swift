@@ -16,6 +16,9 @@ struct ExpiryIndex {
     /// The name that expires first. It is valid until the next change.
     var first: (name: UnsafeRawBufferPointer, when: Int64)? { count == 0 ? nil : self[0] }
 
+    /// The index must not be empty.
+    @inline(__always) var earliestTime: Int64 { Int64(order.lowestScore) }
+
     /// The name at this position in the order of the times.
     subscript(rank: Int) -> (name: UnsafeRawBufferPointer, when: Int64) {
         var found: ScoredMember?
@@ -26,6 +29,7 @@ struct ExpiryIndex {
         return (found!.name, Int64(found!.score))
     }
 
+    @inline(__always)
     func when(_ name: UnsafeRawBufferPointer) -> Int64? {
         times.value(of: name)?.loadUnaligned(as: Int64.self)
     }

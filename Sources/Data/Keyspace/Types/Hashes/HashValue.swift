@@ -15,7 +15,7 @@ final class HashObject: ValueObject {
     }
 
     convenience init(_ packed: PackedHash, seed: HashSeed) {
-        self.init(ElementTable(seed: seed), expiries: nil)
+        self.init(ElementTable(seed: seed, expectedCount: packed.count), expiries: nil)
         packed.forEach { set($0) }
     }
 
@@ -65,7 +65,7 @@ final class HashObject: ValueObject {
     }
 
     override func snapshot(for output: ValueOutput) -> any ValueSnapshot {
-        output.begin(.hash, count: count, firstExpiry: expiries?.first?.when)
+        output.begin(.hash, count: count, firstExpiry: expiries?.earliestTime)
         return Snapshot(fields: fields, expiries: expiries)
     }
 

@@ -13,6 +13,12 @@ struct HashView {
     }
 
     private var object: HashObject { entry.object(as: HashObject.self) }
+
+    @inline(__always)
+    private func withObject<Result>(_ body: (HashObject) -> Result) -> Result {
+        entry.withObject(as: HashObject.self, body)
+    }
+
     private var packed: PackedHash { PackedHash(entry.value) }
 
     /// As with keys, a field is gone after the millisecond at which it expires.
@@ -21,10 +27,14 @@ struct HashView {
 
     /// False if certainly no field has an expiry time.
     @inline(__always)
-    var mayHaveExpiries: Bool { entry.isObject ? object.expiries != nil : packed.hasExpiries }
+    var mayHaveExpiries: Bool {
+        entry.isObject ? withObject { $0.expiries != nil } : packed.hasExpiries
+    }
 
     /// The earliest time of all fields, expired or not.
-    var firstExpiry: Int64? { entry.isObject ? object.expiries?.first?.when : packed.firstExpiry }
+    var firstExpiry: Int64? {
+        entry.isObject ? withObject { $0.expiries?.earliestTime } : packed.firstExpiry
+    }
 
     /// The time at which so many fields have expired, or all that have a time; nil if none has.
     func expiry(ofFirst count: Int) -> Int64? {
@@ -40,12 +50,13 @@ struct HashView {
     var isExpired: Bool {
         guard mayHaveExpiries else { return false }
         guard entry.isObject else { return packed.first { isLive($0.expiry) }.field == nil }
-        return object.expiries!.count == object.count && count == 0
+        return !isLive(firstExpiry) && object.expiries!.count == object.count && count == 0
     }
 
     var count: Int {
         guard !entry.isObject else {
-            return object.count - (object.expiries?.count(before: time) ?? 0)
+            let stored = withObject { $0.fields.count }
+            return isLive(firstExpiry) ? stored : stored - object.expiries!.count(before: time)
         }
         var count = 0
         packed.forEach { if isLive($0.expiry) { count &+= 1 } }
@@ -67,7 +78,8 @@ struct HashView {
 
     /// Whether the hash still stores this field, although it has expired.
     func hasExpiredField(_ name: UnsafeRawBufferPointer) -> Bool {
-        !isLive(entry.isObject ? object.expiries?.when(name) : packed.find(name).field?.expiry)
+        guard entry.isObject else { return !isLive(packed.find(name).field?.expiry) }
+        return !isLive(firstExpiry) && !isLive(withObject { $0.expiries?.when(name) })
     }
 
     /// The names of up to `limit` expired fields, as a ``Pack``.
@@ -110,7 +122,7 @@ struct HashView {
 
     @inline(__always)
     private func storedField(_ name: UnsafeRawBufferPointer) -> Element? {
-        entry.isObject ? object.field(name) : packed.find(name).field
+        entry.isObject ? withObject { $0.field(name) } : packed.find(name).field
     }
 }
 

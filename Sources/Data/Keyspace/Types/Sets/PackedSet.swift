@@ -132,6 +132,49 @@ struct PackedSet {
         return result
     }
 
+    // MARK: Sets of integers
+
+    /// The bytes of a set with these members, which ascend. There must be at least one.
+    static func bytes(ofIntegers values: [Int64]) -> [UInt8] {
+        let width = max(width(of: values[0]), width(of: values[values.count - 1]))
+        // Each store writes eight bytes, of which the next one overwrites the surplus.
+        return Array(unsafeUninitializedCapacity: 1 + width * values.count + 8) { bytes, count in
+            bytes[0] = UInt8(width)
+            count = 1
+            for value in values {
+                UnsafeMutableRawBufferPointer(bytes)
+                    .storeBytes(of: value.littleEndian, toByteOffset: count, as: Int64.self)
+                count += width
+            }
+        }
+    }
+
+    var integers: [Int64] { (0..<count).map { integer(at: $0) } }
+
+    /// Keeps those of the ascending values that this set has, or those that it lacks.
+    func filter(_ values: inout [Int64], keepingMembers: Bool) {
+        let count = count
+        var position = 0
+        var kept = 0
+        for index in values.indices {
+            let value = values[index]
+            // Doubling steps bound the search, so that a much larger set is not walked.
+            var step = 1
+            while position + step <= count, integer(at: position + step - 1) < value {
+                position += step
+                step *= 2
+            }
+            position = (position..<min(position + step - 1, count)).partitioningIndex {
+                integer(at: $0) >= value
+            }
+            values[kept] = value
+            if (position < count && integer(at: position) == value) == keepingMembers { kept += 1 }
+        }
+        values.removeLast(values.count - kept)
+    }
+
+    // MARK: Steps
+
     private var width: Int { Int(bytes[0]) }
 
     private var pack: Pack {
@@ -158,10 +201,13 @@ struct PackedSet {
         UnsafeRawBufferPointer(start: bytes.baseAddress! + (1 &+ index &* width), count: width)
     }
 
+    @inline(__always)
+    private func integer(at index: Int) -> Int64 { Self.integer(storedInteger(at: index)) }
+
     /// Where the integer is, or belongs.
     private func search(_ value: Int64) -> (offset: Int, isPresent: Bool) {
-        let index = (0..<count).partitioningIndex { Self.integer(storedInteger(at: $0)) >= value }
-        return (1 + index * width, index < count && Self.integer(storedInteger(at: index)) == value)
+        let index = (0..<count).partitioningIndex { integer(at: $0) >= value }
+        return (1 + index * width, index < count && integer(at: index) == value)
     }
 
     /// Where the string is, and how many the search has passed.

@@ -49,11 +49,33 @@ extension PartitionView {
     ) {
         guard let sets = findSets(call, 1..<call.arguments.count, for: operation, into: &reply)
         else { return }
-        guard operation == .intersection else {
-            let result = combine(sets, operation)
-            reply.set(result.count)
-            return result.forEach { reply.bulk($0) }
+        if let integers = operation.combineIntegers(sets) {
+            reply.set(integers.count)
+            for value in integers { withDecimalText(value) { reply.bulk($0) } }
+            return
         }
+        guard operation != .intersection else { return writeIntersection(of: sets, into: &reply) }
+        guard operation != .difference else { return writeDifference(of: sets, into: &reply) }
+        write(combine(sets, operation), into: &reply)
+    }
+
+    private func write(_ result: SetBuilder, into reply: inout ReplyWriter) {
+        reply.set(result.count)
+        result.forEach { reply.bulk($0) }
+    }
+
+    /// A small result has the order of a packed set. A large one has no order and needs no table.
+    private func writeDifference(of sets: [Entry?], into reply: inout ReplyWriter) {
+        var names = DistinctNames()
+        subtract(sets, seed: context.seed) { names.append($0) }
+        guard !context.limits.mayPackSet(count: names.count) else {
+            return write(names.set(context), into: &reply)
+        }
+        reply.set(names.count)
+        names.forEach { reply.bulk($0) }
+    }
+
+    private func writeIntersection(of sets: [Entry?], into reply: inout ReplyWriter) {
         let mark = reply.count
         let count = intersect(sets) { reply.bulk($0) }
         let end = reply.count
@@ -67,7 +89,9 @@ extension PartitionView {
     ) {
         guard let sets = findSets(call, 2..<call.arguments.count, for: operation, into: &reply)
         else { return }
-        var result = combine(sets, operation)
+        var result =
+            operation.combineIntegers(sets).map { SetBuilder(context, integers: $0) }
+            ?? combine(sets, operation)
         let count = result.count
         let name: StaticString =
             switch operation {
@@ -102,6 +126,9 @@ extension PartitionView {
         }
         let checked: SetOperation? = limit == .max ? .intersection : nil
         guard let sets = findSets(call, keys, for: checked, into: &reply) else { return }
+        if limit == .max, sets.count <= 2, let common = checked?.combineIntegers(sets) {
+            return reply.integer(common.count)
+        }
         var work = IntersectionWork()
         let count = intersect(
             sets, limit: limit, while: { work.admits($0, inputCount: $1) }, { _ in })
@@ -131,19 +158,46 @@ extension PartitionView {
     }
 
     private func combine(_ sets: [Entry?], _ operation: SetOperation) -> SetBuilder {
-        var result = SetBuilder(context)
+        var names = DistinctNames()
         switch operation {
         case .union:
-            for set in distinct(sets) { forEachMember(ofSet: set) { result.add(Element($0)) } }
-        case .intersection: intersect(sets) { result.add(Element($0)) }
-        case .difference: subtract(sets, seed: context.seed) { result.add(Element($0)) }
+            let sets = distinct(sets)
+            var result = SetBuilder(context, expectedCount: sets.lazy.map(setCount).max() ?? 0)
+            for set in sets { forEachMember(ofSet: set) { result.add(Element($0)) } }
+            return result
+        case .intersection: intersect(sets) { names.append($0) }
+        case .difference: subtract(sets, seed: context.seed) { names.append($0) }
         }
+        return names.set(context)
+    }
+}
+
+/// Collects a result first, so that its table is made in its final size.
+private struct DistinctNames {
+    private var bytes: [UInt8] = []
+    private(set) var count = 0
+
+    mutating func append(_ name: UnsafeRawBufferPointer) {
+        Pack.append(name, to: &bytes)
+        count += 1
+    }
+
+    func forEach(_ body: (UnsafeRawBufferPointer) -> Void) {
+        bytes.withUnsafeBytes { for name in PackedStrings($0) { body(name) } }
+    }
+
+    func set(_ context: ValueContext) -> SetBuilder {
+        var result = SetBuilder(context, expectedCount: count)
+        forEach { result.add(Element($0)) }
         return result
     }
 }
 
 /// Each existing set once, so that a key that is named many times costs no more.
-private func distinct(_ sets: some Sequence<Entry?>) -> [Entry] {
+func distinct(_ sets: some Collection<Entry?>) -> [Entry] {
+    guard sets.count > 8 else {
+        return sets.reduce(into: []) { if let set = $1, !$0.contains(set) { $0.append(set) } }
+    }
     var seen = Set<UnsafeMutableRawPointer>()
     return sets.compactMap { $0 }.filter { seen.insert($0.base).inserted }
 }
@@ -162,19 +216,18 @@ private func intersect(
     let sorted = distinct(sets).map { (set: $0, count: setCount($0)) }.sorted {
         $0.count < $1.count
     }
-    var cursor: UInt64 = 0
     var count = 0
-    var goesOn = true
-    repeat {
-        cursor = scanMembers(ofSet: sorted[0].set, from: cursor) { name in
-            goesOn = goesOn && count < limit && admits(name, sorted.count)
-            guard goesOn, sorted.dropFirst().allSatisfy({ setContains($0.set, name) }) else {
-                return
+    sorted.withUnsafeBufferPointer { sorted in
+        visitMembers(ofSet: sorted[0].set) { name in
+            guard count < limit, admits(name, sorted.count) else { return false }
+            for index in 1..<sorted.count where !setContains(sorted[index].set, name) {
+                return true
             }
             body(name)
             count += 1
+            return true
         }
-    } while cursor != 0 && goesOn
+    }
     return count
 }
 
@@ -190,8 +243,10 @@ private func subtract(_ sets: [Entry?], seed: HashSeed, _ body: (UnsafeRawBuffer
         for set in others[firstSmall...] { forEachMember(ofSet: set) { merged.insert($0) } }
         others.removeSubrange(firstSmall...)
     }
-    forEachMember(ofSet: first) { name in
-        guard merged.count == 0 || merged.value(of: name) == nil else { return }
-        if !others.contains(where: { setContains($0, name) }) { body(name) }
+    others.withUnsafeBufferPointer { [merged] others in
+        forEachMember(ofSet: first) { name in
+            guard merged.count == 0 || merged.value(of: name) == nil else { return }
+            if !others.contains(where: { setContains($0, name) }) { body(name) }
+        }
     }
 }

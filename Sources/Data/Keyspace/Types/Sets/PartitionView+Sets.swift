@@ -98,7 +98,7 @@ extension PartitionView {
             return request.write(from: members, using: &generator, into: &reply)
         }
         guard call.arguments.count > 2 else {
-            return withRandomMember(of: set) { _, name in reply.bulk(name) }
+            return withRandomMember(of: set, count: setCount(set)) { _, name in reply.bulk(name) }
         }
         let packed = PackedSet(set.value)
         var listed = ListedElements()
@@ -113,7 +113,7 @@ extension PartitionView {
         guard call.arguments.count == 2 else { return spopMany(call, into: &reply) }
         guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
         guard var set = lookup.entry else { return reply.null() }
-        withRandomMember(of: set) { partition, name in
+        withRandomMember(of: set, count: setCount(set)) { partition, name in
             reply.bulk(name)
             guard reply.admitsRemoval() else { return }
             if Mutant.randomPopRepeated.isPlanted {
@@ -132,7 +132,8 @@ extension PartitionView {
         }
         guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
         guard var set = lookup.entry, count > 0 else { return reply.set(0) }
-        guard count < setCount(set) else {
+        let oldCount = setCount(set)
+        guard count < oldCount else {
             writeMembers(of: set, into: &reply)
             guard reply.admitsRemoval() else { return }
             notify(.set, "spop", set.key)
@@ -140,9 +141,10 @@ extension PartitionView {
         }
         reply.set(Int(count))
         var popped: [UInt8] = []
-        for _ in 0..<count {
+        popped.reserveCapacity(256)
+        for done in 0..<Int(count) {
             guard !reply.hasOverflowed else { break }
-            withRandomMember(of: set) { partition, name in
+            withRandomMember(of: set, count: oldCount - done) { partition, name in
                 reply.bulk(name)
                 Pack.append(name, to: &popped)
                 partition.removeMember(name, fromSet: &set)
@@ -166,14 +168,14 @@ extension PartitionView {
 
     @inline(__always)
     private mutating func withRandomMember(
-        of set: Entry, _ body: (inout PartitionView, UnsafeRawBufferPointer) -> Void
+        of set: Entry, count: Int, _ body: (inout PartitionView, UnsafeRawBufferPointer) -> Void
     ) {
         if set.isObject {
             let name = set.object(as: SetObject.self).members.random(using: &generator).name
             return body(&self, name)
         }
         let packed = PackedSet(set.value)
-        let stored = packed.stored(at: .random(in: 0..<packed.count, using: &generator))
+        let stored = packed.stored(at: .random(in: 0..<count, using: &generator))
         packed.withName(ofStored: stored) { body(&self, $0) }
     }
 }

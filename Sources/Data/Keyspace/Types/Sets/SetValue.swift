@@ -2,6 +2,7 @@
 
 import EmberCluster
 import RDBFormat
+import RESPCodec
 
 /// A large set. The values in its table are empty.
 final class SetObject: ValueObject {
@@ -10,7 +11,7 @@ final class SetObject: ValueObject {
     init(_ members: ElementTable) { self.members = members }
 
     convenience init(_ packed: PackedSet, seed: HashSeed) {
-        self.init(ElementTable(seed: seed))
+        self.init(ElementTable(seed: seed, expectedCount: packed.count))
         packed.forEach { members.insert($0) }
     }
 
@@ -59,6 +60,27 @@ struct SetBuilder: ValueBuilder {
 
     init(_ context: ValueContext) { self.context = context }
 
+    /// - Parameter expectedCount: The caller adds at least so many different members.
+    init(_ context: ValueContext, expectedCount: Int) {
+        self.context = context
+        guard !context.limits.mayPackSet(count: expectedCount) else { return }
+        object = SetObject(ElementTable(seed: context.seed, expectedCount: expectedCount))
+    }
+
+    /// - Parameter integers: In ascending order.
+    init(_ context: ValueContext, integers: [Int64]) {
+        self.init(context, expectedCount: integers.count)
+        guard !integers.isEmpty, integers.count <= context.limits.setIntsetEntries,
+            // This leaves room for the longest text of an integer.
+            8 * integers.count + 32 < EncodingLimits.packedByteLimit
+        else {
+            for value in integers { withDecimalText(value) { _ = add(Element($0)) } }
+            return
+        }
+        packed = PackedSet.bytes(ofIntegers: integers)
+        count = integers.count
+    }
+
     @discardableResult
     mutating func add(_ element: Element) -> Bool {
         let isNew = insert(element.name)
@@ -94,6 +116,11 @@ struct SetBuilder: ValueBuilder {
     }
 }
 
+extension EncodingLimits {
+    /// False if a set of this size is a table, whatever its members are.
+    func mayPackSet(count: Int) -> Bool { count <= max(setEntries, setIntsetEntries, 1) }
+}
+
 extension ValueCodec {
     static let set = ValueCodec(
         write: { bytes, output in
@@ -113,13 +140,24 @@ func setCount(_ set: Entry) -> Int {
 
 func setContains(_ set: Entry, _ name: UnsafeRawBufferPointer) -> Bool {
     guard set.isObject else { return PackedSet(set.value).range(of: name) != nil }
-    return set.object(as: SetObject.self).members.value(of: name) != nil
+    return set.withObject(as: SetObject.self) { $0.members.value(of: name) != nil }
 }
 
 /// A name is valid only during the call.
 func forEachMember(ofSet set: Entry, _ body: (UnsafeRawBufferPointer) -> Void) {
     guard set.isObject else { return PackedSet(set.value).forEach(body) }
     set.object(as: SetObject.self).members.forEach { name, _ in body(name) }
+}
+
+/// Visits members for as long as `body` returns true.
+func visitMembers(ofSet set: Entry, while body: (UnsafeRawBufferPointer) -> Bool) {
+    var goesOn = true
+    guard set.isObject else { return PackedSet(set.value).forEach { goesOn = goesOn && body($0) } }
+    let members = set.object(as: SetObject.self).members
+    var cursor: UInt64 = 0
+    repeat {
+        cursor = members.scan(from: cursor) { name, _ in goesOn = goesOn && body(name) }
+    } while cursor != 0 && goesOn
 }
 
 /// Visits one bucket of a large set, or all of a packed one.

@@ -33,11 +33,7 @@ private struct Operand {
         guard let entry, entry.type == .set else {
             return SortedSet(entry).visit(0..<count) { weighted($0.name, $0.score) }
         }
-        var cursor: UInt64 = 0
-        var goesOn = true
-        repeat {
-            cursor = scanMembers(ofSet: entry, from: cursor) { goesOn = goesOn && weighted($0, 1) }
-        } while cursor != 0 && goesOn
+        visitMembers(ofSet: entry) { weighted($0, 1) }
     }
 }
 
@@ -122,52 +118,93 @@ private struct Combination {
 
     /// Calls `body` with each common member for as long as it returns true.
     private func visitIntersection(while body: (ScoredMember) -> Bool) {
-        operands[0].visit { member in
-            var member = member
-            for operand in operands.dropFirst() {
-                guard let score = operand.score(of: member.name) else { return true }
-                member.score = aggregate.combine(member.score, score * operand.weight)
+        operands.withUnsafeBufferPointer { [aggregate] operands in
+            operands[0].visit { member in
+                var member = member
+                for index in 1..<operands.count {
+                    guard let score = operands[index].score(of: member.name) else { return true }
+                    member.score = aggregate.combine(member.score, score * operands[index].weight)
+                }
+                return body(member)
             }
-            return body(member)
         }
     }
 
-    /// Calls `body` with the result in order. The names are valid during the call.
-    func withResult(seed: HashSeed, _ body: ([ScoredMember]) -> Void) {
-        var scores = ElementTable(seed: seed)
-        func add(_ member: ScoredMember) -> Bool {
-            let found = scores.lookup(member.name)
-            let score = found.value.map { aggregate.combine(PackedScore.read($0), member.score) }
-            withUnsafeBytes(of: score ?? member.score) {
-                _ = scores.set(member.name, to: $0, at: found)
+    /// The same for each member of the first input that no other input has.
+    private func visitDifference(seed: HashSeed, while body: (ScoredMember) -> Bool) {
+        // Inputs that are much smaller than the first one are merged, so that one search serves
+        // them all. Bytes decide, because each search hashes a whole name.
+        var searched: [Operand] = []
+        var merged = ElementTable(seed: seed)
+        for operand in operands.dropFirst() where operand.count > 0 {
+            guard operand.byteCount < operands[0].byteCount / 4 else {
+                searched.append(operand)
+                continue
             }
-            return true
-        }
-        switch operation {
-        case .union: for operand in operands { operand.visit(while: add) }
-        case .intersection: visitIntersection(while: add)
-        case .difference:
-            operands[0].visit(while: add)
-            for operand in operands.dropFirst() { subtract(operand, from: &scores) }
-        }
-        var members: [ScoredMember] = []
-        members.reserveCapacity(scores.count)
-        scores.forEach { members.append(ScoredMember($0, score: PackedScore.read($1))) }
-        members.sort { SortedSetBound.before($1).isBehind(score: $0.score, name: $0.name) }
-        withExtendedLifetime(scores) { body(members) }
-    }
-
-    /// Walks the smaller of the two. Bytes decide, because each lookup hashes a whole name.
-    private func subtract(_ operand: Operand, from scores: inout ElementTable) {
-        guard operand.byteCount > scores.byteCount else {
-            return operand.visit { member in
-                scores.remove(member.name)
+            operand.visit { member in
+                merged.insert(member.name)
                 return true
             }
         }
-        let before = scores
-        before.forEach { name, _ in
-            if operand.score(of: name) != nil { scores.remove(name) }
+        searched.withUnsafeBufferPointer { [merged] searched in
+            operands[0].visit { member in
+                guard merged.count == 0 || merged.value(of: member.name) == nil else { return true }
+                return searched.contains { $0.score(of: member.name) != nil } || body(member)
+            }
+        }
+    }
+
+    /// Maps the names of the union to scores that `PackedScore.read` reads.
+    private func union(seed: HashSeed, for output: Output) -> ElementTable {
+        var scores = ElementTable(seed: seed, expectedCount: operands[operands.count - 1].count)
+        for operand in operands {
+            operand.visit { [aggregate] member in
+                let found = scores.lookup(member.name)
+                let old = found.value.map(PackedScore.read)
+                let score = old.map { aggregate.combine($0, member.score) } ?? member.score
+                // A stored set takes the table over. A reply keeps the sign of a zero.
+                if output == .stored {
+                    PackedScore(score).withBytes { _ = scores.set(member.name, to: $0, at: found) }
+                } else {
+                    withUnsafeBytes(of: score) { _ = scores.set(member.name, to: $0, at: found) }
+                }
+                return true
+            }
+        }
+        return scores
+    }
+
+    /// Calls `body` with the result in order, and with its table if one was needed. The names are
+    /// valid during the call.
+    func withResult<Result>(
+        seed: HashSeed, for output: Output, _ body: ([ScoredMember], ElementTable?) -> Result
+    ) -> Result {
+        var members: [ScoredMember] = []
+        guard operation != .union else {
+            let scores = union(seed: seed, for: output)
+            members.reserveCapacity(scores.count)
+            scores.forEach { members.append(ScoredMember($0, score: PackedScore.read($1))) }
+            members.sortAsSet()
+            return withExtendedLifetime(scores) { body(members, scores) }
+        }
+        // The names are copied, because a set of integers has none to lend.
+        var names: [UInt8] = []
+        var scores: [Double] = []
+        func add(_ member: ScoredMember) -> Bool {
+            Pack.append(member.name, to: &names)
+            scores.append(member.score)
+            return true
+        }
+        if operation == .intersection {
+            visitIntersection(while: add)
+        } else {
+            visitDifference(seed: seed, while: add)
+        }
+        return names.withUnsafeBytes { names in
+            var pack = Pack(names)
+            members = scores.map { ScoredMember(pack.next(), score: $0) }
+            members.sortAsSet()
+            return body(members, nil)
         }
     }
 }
@@ -180,7 +217,7 @@ extension PartitionView {
             return
         }
         let form: MemberForm = request.includesScores ? .withScores(reply.version) : .names
-        request.withResult(seed: context.seed) { members in
+        request.withResult(seed: context.seed, for: .members) { members, _ in
             reply.array(of: members.count, form)
             _ = members.allSatisfy { reply.member($0, form) }
         }
@@ -192,9 +229,8 @@ extension PartitionView {
         guard let request = reply.parse(try combination(call, operation, for: .stored)) else {
             return
         }
-        var builder = SortedSetBuilder(context)
-        request.withResult(seed: context.seed) { members in
-            for member in members { builder.add(Element(member.name, score: member.score)) }
+        let (result, count) = request.withResult(seed: context.seed, for: .stored) {
+            (StoredValue.sortedSet(context, ordered: $0, scores: $1), $0.count)
         }
         let name: StaticString =
             switch operation {
@@ -203,7 +239,7 @@ extension PartitionView {
             case .difference: "zdiffstore"
             }
         let entry = storeResult(
-            builder.finish(), count: builder.count, call, at: 1, event: (.sortedSet, name),
+            result, count: count, call, at: 1, event: (.sortedSet, name),
             into: &reply)
         if entry != nil { propagate(call) }
     }
@@ -214,11 +250,12 @@ extension PartitionView {
         }
         var count: Int64 = 0
         var work = IntersectionWork()
-        let operands = request.operands
-        operands[0].visit { member in
-            guard work.admits(member.name, inputCount: operands.count) else { return false }
-            if operands.dropFirst().allSatisfy({ $0.score(of: member.name) != nil }) { count += 1 }
-            return request.limit == 0 || count < request.limit
+        request.operands.withUnsafeBufferPointer { [limit = request.limit] operands in
+            operands[0].visit { member in
+                guard work.admits(member.name, inputCount: operands.count) else { return false }
+                if operands[1...].allSatisfy({ $0.score(of: member.name) != nil }) { count += 1 }
+                return limit == 0 || count < limit
+            }
         }
         work.isExcessive ? reply.reject(SetOperation.refusal) : reply.integer(count)
     }

@@ -164,10 +164,9 @@ extension PartitionView {
             let set = sortedSet(call, at: 2, into: &reply)
         else { return }
         let ranks = request.ranks(in: set)
-        var builder = SortedSetBuilder(context)
-        set.visit(ranks) { builder.add(Element($0.name, score: $0.score)) }
+        let result = StoredValue.sortedSet(context, ordered: set.members(ranks))
         let entry = storeResult(
-            builder.finish(), count: ranks.count, call, at: 1, event: (.sortedSet, "zrangestore"),
+            result, count: ranks.count, call, at: 1, event: (.sortedSet, "zrangestore"),
             into: &reply)
         guard entry != nil else { return }
         propagate("ZRANGESTORE", frame[1]) {

@@ -189,10 +189,9 @@ extension PartitionView {
         }
         if withScore, !equalsIgnoringCase(frame[3], "withscore") { return reply.reject(.syntax) }
         guard let set = sortedSet(call, at: 1, into: &reply) else { return }
-        guard let score = set.score(of: frame[2]) else {
+        guard let (score, rank) = set.position(of: frame[2]) else {
             return withScore ? reply.nullArray() : reply.null()
         }
-        let rank = set.rank(of: .before(ScoredMember(frame[2], score: score)))
         if withScore { reply.array(2) }
         reply.integer(reversed ? set.count - 1 - rank : rank)
         if withScore { reply.double(score) }
@@ -209,7 +208,11 @@ extension PartitionView {
         }
         guard set.count > 0 else { return request.writeNothing(into: &reply) }
         if let scores = set.scores { return write(from: scores, into: &reply) }
-        write(from: ListedElements(pairs: set.packedPairs), into: &reply)
+        guard call.arguments.count > 2 else {
+            let rank = Int.random(in: 0..<set.count, using: &generator)
+            return set.visit(rank..<rank + 1) { reply.member($0, .names) }
+        }
+        write(from: set.packedElements, into: &reply)
     }
 
     mutating func zscan(_ call: KeyspaceCall, into reply: inout ReplyWriter) {

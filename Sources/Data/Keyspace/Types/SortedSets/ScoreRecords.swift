@@ -75,6 +75,13 @@ struct ScoredMember {
     }
 }
 
+extension [ScoredMember] {
+    /// Sorts by score and then by name.
+    mutating func sortAsSet() {
+        sort { SortedSetBound.before($1).isBehind(score: $0.score, name: $0.name) }
+    }
+}
+
 /// A position between the members of a sorted set.
 struct SortedSetBound {
     /// With nil, scores are not compared.
@@ -116,17 +123,29 @@ struct ScoreRecords {
     }
 
     /// Each name with the bytes of its ``PackedScore``.
-    var pairs: [ElementPair] {
-        var pairs: [ElementPair] = []
+    var elements: ListedElements {
+        var listed = ListedElements()
         var offset = 0
         while offset < bytes.count {
-            let member = read(at: &offset)
-            let score = bytes[..<(offset - member.name.count)]
-                .suffix(PackedScore(member.score).byteCount)
-            pairs.append((member.name, UnsafeRawBufferPointer(rebasing: score)))
+            let scoreCount = Self.scoreByteCount(inHeader: Int(bytes[offset]))
+            let name = read(at: &offset).name
+            let score = bytes.baseAddress! + (offset - name.count - scoreCount)
+            listed.pairs.append((name, UnsafeRawBufferPointer(start: score, count: scoreCount)))
         }
-        return pairs
+        return listed
     }
+
+    /// Writes the records of members that are in order.
+    static func write(_ members: some Sequence<ScoredMember>, to start: UnsafeMutableRawPointer) {
+        var target = start
+        for member in members {
+            member.writeRecord(to: target)
+            target += member.recordByteCount
+        }
+    }
+
+    @inline(__always)
+    private static func scoreByteCount(inHeader header: Int) -> Int { (header & 3) &* 2 &+ 2 }
 
     /// Reads a record and moves the offset to the next one.
     @inline(__always)
@@ -139,21 +158,27 @@ struct ScoreRecords {
             nameCount = Int(base.loadUnaligned(fromByteOffset: offset, as: UInt32.self))
             offset &+= 4
         }
-        let score = UnsafeRawBufferPointer(start: base + offset, count: (header & 3) &* 2 &+ 2)
+        let score = UnsafeRawBufferPointer(
+            start: base + offset, count: Self.scoreByteCount(inHeader: header))
         let name = UnsafeRawBufferPointer(start: base + offset + score.count, count: nameCount)
         offset &+= score.count &+ nameCount
         return ScoredMember(name, score: PackedScore.read(score))
     }
 
     /// Finds a member by its name alone.
-    func find(_ name: UnsafeRawBufferPointer) -> (score: Double, offsets: Range<Int>)? {
+    func find(_ name: UnsafeRawBufferPointer) -> (score: Double, offsets: Range<Int>, rank: Int)? {
         var offset = 0
+        var rank = 0
         while offset < bytes.count {
             let start = offset
             let member = read(at: &offset)
-            if member.name.count == name.count, compareBytes(member.name, name) == 0 {
-                return (member.score, start..<offset)
+            // Names often share a prefix, so the last byte is the quickest test.
+            if member.name.count == name.count, member.name.last == name.last,
+                member.name.hasSameBytes(as: name)
+            {
+                return (member.score, start..<offset, rank)
             }
+            rank &+= 1
         }
         return nil
     }

@@ -13,7 +13,37 @@ struct ScoreTree {
     private var root = Node(children: [])
     private var recordByteCount = 0
 
+    init() {}
+
+    /// Fills the leaves one by one and builds the branches above them, without any search.
+    ///
+    /// - Parameter members: In ascending order.
+    init(ordered members: [ScoredMember]) {
+        var level: [Node] = []
+        var start = 0
+        while start < members.count {
+            var end = start + 1
+            var byteCount = members[start].recordByteCount
+            while end < members.count, byteCount + members[end].recordByteCount <= Node.byteLimit {
+                byteCount += members[end].recordByteCount
+                end += 1
+            }
+            level.append(Node(members[start..<end], byteCount: byteCount))
+            recordByteCount += byteCount
+            start = end
+        }
+        let width = Node.byteLimit / MemoryLayout<Node>.stride
+        while level.count > width {
+            level = stride(from: 0, to: level.count, by: width).map {
+                Node(children: Array(level[$0...].prefix(width)))
+            }
+        }
+        root = Node(children: level)
+    }
+
     var count: Int { root.count }
+    /// The tree must not be empty.
+    var lowestScore: Double { root.firstScore }
 
     /// An estimate: branches, headers of arrays and spare room add about an eighth to the records.
     var byteCount: Int { recordByteCount + recordByteCount / 8 }
@@ -116,13 +146,17 @@ private struct Node {
     }
 
     init(_ member: ScoredMember) {
-        let byteCount = member.recordByteCount
+        self.init(CollectionOfOne(member), byteCount: member.recordByteCount)
+    }
+
+    /// A leaf with at least one member, whose records have so many bytes.
+    init(_ members: some Collection<ScoredMember>, byteCount: Int) {
         records = Array(unsafeUninitializedCapacity: byteCount) { buffer, count in
-            member.writeRecord(to: buffer.baseAddress!)
+            ScoreRecords.write(members, to: buffer.baseAddress!)
             count = byteCount
         }
-        count = 1
-        firstScore = member.score
+        count = members.count
+        firstScore = members[members.startIndex].score
     }
 
     private init(records: ArraySlice<UInt8>, count: Int) {

@@ -42,11 +42,29 @@ struct SortedSet {
     var scores: ElementTable? { object?.takeUnretainedValue().members.scores }
 
     /// The names and packed scores of a packed set.
-    var packedPairs: [ElementPair] { records.pairs }
+    var packedElements: ListedElements { records.elements }
 
     func score(of name: UnsafeRawBufferPointer) -> Double? {
         guard let object else { return records.find(name)?.score }
-        return object.takeUnretainedValue().members.scores.value(of: name).map(PackedScore.read)
+        return object._withUnsafeGuaranteedRef { $0.members.scores.value(of: name) }
+            .map(PackedScore.read)
+    }
+
+    /// The score of a member, and the number of members in front of it.
+    func position(of name: UnsafeRawBufferPointer) -> (score: Double, rank: Int)? {
+        guard object != nil else { return records.find(name).map { ($0.score, $0.rank) } }
+        return score(of: name).map { ($0, rank(of: .before(ScoredMember(name, score: $0)))) }
+    }
+
+    /// The names are valid until the set changes.
+    func members(_ ranks: Range<Int>) -> [ScoredMember] {
+        var members: [ScoredMember] = []
+        members.reserveCapacity(ranks.count)
+        visit(ranks) { member in
+            members.append(member)
+            return true
+        }
+        return members
     }
 
     /// The number of members in front of the bound.
@@ -154,8 +172,8 @@ extension PartitionView {
                 count: SortedSet(entry).count + 1, nameBytes: member.name.count,
                 recordBytes: records.bytes.count + byteCount, context.limits)
         else {
-            var members = LargeSortedSet(context)
-            forEachMember(ofSortedSet: entry) { name, score in members.update(name) { _ in score } }
+            let set = SortedSet(entry)
+            var members = LargeSortedSet(context, ordered: set.members(0..<set.count))
             members.update(member.name) { _ in member.score }
             return convert(&entry, to: SortedSetObject(members))
         }

@@ -8,6 +8,22 @@ struct LargeSortedSet {
 
     init(_ context: ValueContext) { scores = ElementTable(seed: context.seed) }
 
+    /// - Parameters:
+    ///   - members: In ascending order, with different names.
+    ///   - scores: Their table, if the caller has made it already.
+    init(_ context: ValueContext, ordered members: [ScoredMember], scores: ElementTable? = nil) {
+        order = ScoreTree(ordered: members)
+        if let scores {
+            self.scores = scores
+            return
+        }
+        var table = ElementTable(seed: context.seed, expectedCount: members.count)
+        for member in members {
+            PackedScore(member.score).withBytes { _ = table.set(member.name, to: $0) }
+        }
+        self.scores = table
+    }
+
     /// - Parameter newScore: Gets the present score, or nil for a new member. With the result nil,
     ///   nothing changes.
     mutating func update(_ name: UnsafeRawBufferPointer, newScore: (Double?) -> Double?) {
@@ -107,15 +123,41 @@ struct SortedSetBuilder: ValueBuilder {
         guard count > 0 else { return nil }
         guard SortedSet.fits(count: count, nameBytes: longestName, recordBytes: recordBytes, limits)
         else { return .object(SortedSetObject(members)) }
+        var ordered: [ScoredMember] = []
+        ordered.reserveCapacity(count)
+        _ = members.order.visit(0..<count, reversed: false) { member in
+            ordered.append(member)
+            return true
+        }
+        return withExtendedLifetime(members) { .packedSortedSet(ordered, recordBytes: recordBytes) }
+    }
+}
+
+extension StoredValue {
+    /// A sorted set; nil without members. See ``LargeSortedSet/init(_:ordered:scores:)``.
+    static func sortedSet(
+        _ context: ValueContext, ordered members: [ScoredMember], scores: ElementTable? = nil
+    ) -> StoredValue? {
+        guard let longestName = members.lazy.map(\.name.count).max() else { return nil }
+        let recordBytes = members.reduce(0) { $0 + $1.recordByteCount }
+        guard
+            SortedSet.fits(
+                count: members.count, nameBytes: longestName, recordBytes: recordBytes,
+                context.limits)
+        else {
+            return .object(
+                SortedSetObject(LargeSortedSet(context, ordered: members, scores: scores)))
+        }
+        return .packedSortedSet(members, recordBytes: recordBytes)
+    }
+
+    fileprivate static func packedSortedSet(_ members: [ScoredMember], recordBytes: Int)
+        -> StoredValue
+    {
         var packed = [UInt8](repeating: 0, count: SortedSet.headerBytes + recordBytes)
         packed.withUnsafeMutableBytes { bytes in
-            bytes.storeBytes(of: UInt16(count), as: UInt16.self)
-            var target = bytes.baseAddress! + SortedSet.headerBytes
-            _ = members.order.visit(0..<count, reversed: false) { member in
-                member.writeRecord(to: target)
-                target += member.recordByteCount
-                return true
-            }
+            bytes.storeBytes(of: UInt16(members.count), as: UInt16.self)
+            ScoreRecords.write(members, to: bytes.baseAddress! + SortedSet.headerBytes)
         }
         return .packed(.sortedSet, packed)
     }
