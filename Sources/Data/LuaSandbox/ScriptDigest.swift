@@ -28,6 +28,15 @@ package struct ScriptDigest: Hashable, Sendable, CustomStringConvertible {
     package static func == (left: Self, right: Self) -> Bool { left.words == right.words }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(words.0) }
+
+    // A script is looked up several times in each run, and SipHash would cost as much as a short
+    // script does. A digest is well mixed already. The seed keeps clients from choosing buckets.
+    // swift-format-ignore: NoLeadingUnderscores
+    package func _rawHashValue(seed: Int) -> Int {
+        let key = UInt64(truncatingIfNeeded: seed) &* 0x9E37_79B9_7F4A_7C15
+        let product = (words.0 ^ key).multipliedFullWidth(by: words.1 &+ key)
+        return Int(truncatingIfNeeded: product.high ^ product.low)
+    }
 }
 
 extension ember_lua_bytes {

@@ -23,6 +23,8 @@ package final class ClientSession {
 
     /// The queued commands; nil outside of `MULTI` and `EXEC`.
     package private(set) var transaction: Transaction?
+    /// The memory of the last transaction, for the next one.
+    private var spareBuffers: Transaction.Buffers?
     private var watched = Watches()
     /// Set when a watched key is known to have changed, so that nobody checks all keys again.
     private var isWatchBroken = false
@@ -39,7 +41,7 @@ package final class ClientSession {
     /// Executes `MULTI`, which starts a transaction.
     package func begin(into reply: inout ReplyWriter) {
         guard transaction == nil else { return reply.error("ERR MULTI calls can not be nested") }
-        transaction = Transaction()
+        transaction = Transaction(reusing: spareBuffers.take())
         isWatchBroken = false
         reply.ok()
     }
@@ -57,9 +59,10 @@ package final class ClientSession {
             return abort()
         }
         let mark = reply.count
-        let route = thread.commands.routing(of: frame, for: id, in: thread.database)
+        let database = thread.database
+        let route = thread.commands.routing(of: frame, for: id, in: database)
         var request = ServingGate.Request(
-            id, frame, at: route, readsCopies: thread.readsCopies, in: thread.database)
+            id, frame, at: route, readsCopies: thread.readsCopies, in: database)
         request.author = thread.author
         // Queueing writes nothing, so the checks of disk space and replication lag are left to
         // `EXEC`.
@@ -75,20 +78,23 @@ package final class ClientSession {
             return abort()
         }
         reply.simple("QUEUED")
-        // A copy of the transaction in a variable would make `append` copy all its commands.
-        guard let routing = transaction?.routing, transaction?.isAborted == false else { return }
+        guard let transaction, !transaction.isAborted else { return }
+        let routing = transaction.routing
         // Redis stops queueing commands once a watched key has changed. That is visible only if the
         // command would add another slot: `EXEC` then replies null instead of `CROSSSLOT`.
         if route != .anywhere, routing != .anywhere, routing != .crossSlot, route != routing {
             isWatchBroken = isWatchBroken || Self.hasChanges(watched, thread)
             if isWatchBroken { return }
         }
-        self.transaction?.append(spec, frame, route)
-        if thread.database != nil, spec.maySelect { self.transaction?.maySelect = true }
-        if let traits = thread.scriptThread?.scriptRunner.traits(of: spec, frame) {
-            self.transaction?.noteScript(traits)
+        transaction.append(spec, frame, route)
+        if spec.maySelect, database != nil { transaction.maySelect = true }
+        if spec.script != nil,
+            let traits = thread.scriptThread?.scriptRunner.traits(of: spec, frame)
+        {
+            transaction.noteScript(traits)
         }
-        guard let size = self.transaction?.expandedByteCount, size > byteLimit else { return }
+        let size = transaction.expandedByteCount
+        guard size > byteLimit else { return }
         reply.truncate(to: mark)
         reply.error(
             text: """
@@ -132,22 +138,26 @@ package final class ClientSession {
         guard let transaction else { return reply.error("ERR EXEC without MULTI") }
         var request = transaction.request(readsCopies: thread.readsCopies)
         request.author = thread.author
-        let verdict = thread.gate.admit(request)
+        let gate = thread.gate
+        let verdict = gate.admit(request)
         if case .wait(let reason) = verdict { return thread.wait(for: reason) }
-        if watched.areUndecided(at: thread.gate) { return thread.wait(for: .service) }
+        if watched.areUndecided(at: gate) { return thread.wait(for: .service) }
         if verdict.dependsOnKeys { thread.dependOnKeys() }
         if case .openSlot = verdict { reply.dependOnAllWrites() }
         // Clear the session first, so that the queued commands do not run as if inside `MULTI`.
-        let watched = exchange(&self.watched, with: Watches())
+        var watched = exchange(&self.watched, with: Watches())
         self.transaction = nil
         let reason = execute(
             transaction, by: verdict, watching: watched, thread, isOverdue, into: &reply)
         guard let reason else {
             Self.depend(on: watched.keys, thread, &reply)
-            return thread.keyspace.release(watched.keys)
+            watched.removeAll(thread)
+            self.watched = watched
+            spareBuffers = transaction.reusableBuffers
+            return
         }
         self.transaction = transaction
-        if case .links = reason { self.transaction?.hasGivenWay = true }
+        if case .links = reason { transaction.hasGivenWay = true }
         self.watched = watched
         thread.wait(for: reason)
     }
@@ -166,12 +176,16 @@ package final class ClientSession {
         guard mayExecute(transaction, watching: watched, thread, into: &reply) else { return nil }
         let memory = admitGrowth(of: transaction, thread, into: &reply)
         guard memory == .admitted else { return memory.wait }
-        var run = TransactionRun(transaction, reply)
+        var run = TransactionRun(transaction, thread, reply)
         guard run.admitScripts(thread) else { return .service }
         defer { run.executeOthers(thread, isOverdue: isOverdue, into: &reply) }
-        return thread.keyspace.withUnit(transaction.scope, watching: watched.keys) { unit in
+        var wait: RequestWait?
+        thread.store.withUnit(transaction.scope, watching: watched.keys) { unit in
             let admission = Self.admitKeys(of: transaction, by: verdict, in: unit, thread, &reply)
-            guard admission == .admitted else { return admission.wait }
+            guard admission == .admitted else {
+                wait = admission.wait
+                return
+            }
             if !watched.areUnchanged(in: unit, thread) {
                 reply.nullArray()
             } else if transaction.hasWrites, unit.lacksReplicas {
@@ -181,10 +195,10 @@ package final class ClientSession {
                     replicas to write.
                     """)
             } else if !run.executeOnKeys(in: unit, thread, isOverdue: isOverdue, into: &reply) {
-                return .links
+                wait = .links
             }
-            return nil
         }
+        return wait
     }
 
     /// Whether the queued commands should run. If not, the reply is written here, except for a
@@ -272,7 +286,9 @@ package final class ClientSession {
         }
         watched.byteCount = byteCount
         for position in keys { watched.add(frame[position], in: slot, thread) }
-        Self.depend(on: Array(watched.keys.suffix(keys.count)), thread, &reply)
+        let isFirst = watched.keys.count == keys.count
+        let added = isFirst ? watched.keys : Array(watched.keys.suffix(keys.count))
+        Self.depend(on: added, thread, &reply)
         reply.ok()
     }
 
@@ -282,21 +298,19 @@ package final class ClientSession {
     ) {
         guard !keys.isEmpty, thread.gate.mayRead else { return }
         thread.dependOnKeys()
-        reply.depend(on: thread.keyspace.lastWrite(of: keys))
+        reply.depend(on: thread.store.lastWrite(of: keys))
     }
 
     /// Unwatches all keys, as `UNWATCH` does, but writes no reply.
-    package func unwatch(_ thread: some CommandThread) {
-        guard isWatching else { return }
-        thread.keyspace.release(watched.keys)
-        watched = Watches()
-    }
+    package func unwatch(_ thread: some CommandThread) { watched.removeAll(thread) }
 
     private static func hasChanges(_ watched: Watches, _ thread: some CommandThread) -> Bool {
         guard let first = watched.keys.first else { return false }
-        return thread.keyspace.withUnit(.slot(first.slot), watching: watched.keys) { unit in
-            !watched.areUnchanged(in: unit, thread)
+        var hasChanges = false
+        thread.store.withUnit(.slot(first.slot), watching: watched.keys) { unit in
+            hasChanges = !watched.areUnchanged(in: unit, thread)
         }
+        return hasChanges
     }
 
     // MARK: Checks
@@ -315,8 +329,9 @@ package final class ClientSession {
         case .openSlot(let route, _):
             if verdict.dependsOnKeys { thread.dependOnKeys() }
             let keys = openRequest(route)
-            let admission = thread.keyspace.withUnit(.slot(route.id)) { unit in
-                thread.gate.admitKeys(
+            var admission = Admission.refused
+            thread.store.withUnit(.slot(route.id)) { unit in
+                admission = thread.gate.admitKeys(
                     of: keys, by: route, in: unit, now: thread.wallMilliseconds, into: &reply)
             }
             reply.dependOnAllWrites()
@@ -334,11 +349,10 @@ package final class ClientSession {
 
 /// The I/O thread that executes the commands of a session.
 package protocol CommandThread {
-    associatedtype Partitions: PartitionAccess
     /// The command table, in which each ``CommandID`` is defined.
     var commands: CommandTable { get }
     var gate: ServingGate { get }
-    var keyspace: EmbeddedKeyspace<Partitions> { get }
+    var store: AnyKeyspace { get }
     /// The wall clock in Unix milliseconds, as read when the thread last checked lease and routing.
     var wallMilliseconds: Int64 { get }
     /// The database that the client has selected; nil in the keyspace `slots`.

@@ -37,26 +37,6 @@ extension ServingGate {
         return keyspace.executeBeyondShare(call, in: scope, into: &reply) != .afterEviction
     }
 
-    /// Evicts keys to make room for a script or transaction, because nothing is evicted while one
-    /// runs. The caller writes the error for ``Admission/refused``.
-    ///
-    /// - Parameters:
-    ///   - slot: Nil if it is not known.
-    ///   - mayNeedMore: See ``CommandID/mayOutgrowRequest``.
-    func admitGrowth(
-        of byteCount: Int, in slot: HashSlot?, mayNeedMore: Bool,
-        _ keyspace: EmbeddedKeyspace<some PartitionAccess>, now: Int64
-    ) -> Admission {
-        if let slot, keyspace.hasShare(for: byteCount, in: slot, mayNeedMore: mayNeedMore) {
-            return .admitted
-        }
-        return switch keyspace.makeRoom(for: byteCount, in: evictionScope(now: now)) {
-        case .enough: .admitted
-        case .afterEviction: .postponed
-        case .exhausted: .refused
-        }
-    }
-
     /// Evicts for a limited time while the store is above its limit. Refresh the gate first.
     ///
     /// - Parameter now: In Unix milliseconds.
@@ -76,11 +56,21 @@ extension ServingGate {
 }
 
 extension CommandThread {
-    /// Evicts keys to make room for a script or transaction of this thread; see
-    /// ``ServingGate/admitGrowth(of:in:mayNeedMore:_:now:)``.
+    /// Evicts keys to make room for a script or transaction, because nothing is evicted while one
+    /// runs. The caller writes the error for ``Admission/refused``.
+    ///
+    /// - Parameters:
+    ///   - slot: Nil if it is not known.
+    ///   - mayNeedMore: See ``CommandID/mayOutgrowRequest``.
     package func admitGrowth(of byteCount: Int, in slot: HashSlot?, mayNeedMore: Bool) -> Admission
     {
-        gate.admitGrowth(
-            of: byteCount, in: slot, mayNeedMore: mayNeedMore, keyspace, now: wallMilliseconds)
+        let store = store
+        if store.hasShare(for: byteCount, in: slot, mayNeedMore: mayNeedMore) { return .admitted }
+        let scope = gate.evictionScope(now: wallMilliseconds)
+        return switch store.makeRoom(for: byteCount, in: scope) {
+        case .enough: .admitted
+        case .afterEviction: .postponed
+        case .exhausted: .refused
+        }
     }
 }

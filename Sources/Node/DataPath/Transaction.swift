@@ -6,8 +6,8 @@ package import RESPCodec
 ///
 /// The arguments are copied, because the client's input buffer does not stay. All copies lie in one
 /// block of memory.
-package struct Transaction {
-    private struct Command {
+package final class Transaction {
+    fileprivate struct Command {
         let id: CommandID
         let changesSlots: Bool
         /// Where the argument ranges of the command begin.
@@ -15,9 +15,17 @@ package struct Transaction {
         let count: Int
     }
 
-    private var commands: [Command] = []
-    private var ranges: [ArgumentRange] = []
-    private var bytes: [UInt8] = []
+    /// The queued commands. A client's next transaction uses the memory again.
+    struct Buffers {
+        fileprivate var commands: [Command] = []
+        fileprivate var ranges: [ArgumentRange] = []
+        fileprivate var bytes: [UInt8] = []
+    }
+
+    /// A client keeps the memory of a transaction up to this size, which no limit counts.
+    private static let retainedByteLimit = 2 << 10
+
+    private var buffers: Buffers
     /// Whether a command failed to queue. No more commands are stored, and `EXEC` returns an error.
     package private(set) var isAborted = false
     /// Whether `EXEC` was undone once to let another thread run. That is allowed only once, so that
@@ -49,7 +57,7 @@ package struct Transaction {
     }
     /// Whether the transaction is so large that even its fast commands can take seconds. The time
     /// limit then applies to them too.
-    var isHuge: Bool { ranges.count > 1 << 21 || searchCount > 1 << 16 || trimCount > 16 }
+    var isHuge: Bool { buffers.ranges.count > 1 << 21 || searchCount > 1 << 16 || trimCount > 16 }
     /// The number of arguments of commands on non-string values. Each may cause a linear search of
     /// a packed value.
     private var searchCount = 0
@@ -61,6 +69,8 @@ package struct Transaction {
 
     /// Whether a command runs a script.
     private(set) var hasScripts = false
+    /// Whether a command of the server runs under the locks, as scripts and `SCRIPT LOAD` do.
+    private(set) var hasServerCommandsInUnit = false
     private var hasCrossSlotScripts = false
     /// Whether a script may touch keys of any slot.
     private var scriptsSpanSlots: Bool { hasCrossSlotScripts || hasScripts && routing == .anywhere }
@@ -76,16 +86,26 @@ package struct Transaction {
     /// lack of time or reply space costs some of both.
     private static let commandLimit = 1 << 20
 
+    init(reusing spare: Buffers?) {
+        buffers = spare ?? Buffers()
+        buffers.commands.removeAll(keepingCapacity: true)
+        buffers.ranges.removeAll(keepingCapacity: true)
+        buffers.bytes.removeAll(keepingCapacity: true)
+    }
+
+    /// Nil if they are too large to keep.
+    var reusableBuffers: Buffers? { byteCount <= Self.retainedByteLimit ? buffers : nil }
+
     /// Number of queued commands.
-    package var count: Int { commands.count }
+    package var count: Int { buffers.commands.count }
 
     /// Whether all commands change the topology. A transaction has only such commands, or none.
-    package var changesSlots: Bool { commands.first?.changesSlots ?? false }
+    package var changesSlots: Bool { buffers.commands.first?.changesSlots ?? false }
 
     /// The memory that the queued commands take, in bytes.
     package var byteCount: Int {
-        bytes.count + ranges.count * MemoryLayout<ArgumentRange>.stride
-            + commands.count * MemoryLayout<Command>.stride
+        buffers.bytes.count + buffers.ranges.count * MemoryLayout<ArgumentRange>.stride
+            + buffers.commands.count * MemoryLayout<Command>.stride
     }
 
     /// Memory that the commands take when their values are uncompressed.
@@ -100,7 +120,7 @@ package struct Transaction {
         request.hasScripts = hasScripts
         request.selectsDatabase = maySelect && hasSelect
         guard hasWrites, !isAborted else { return request }
-        request.write = WriteSize(byteCount: bytes.count + uncompressedByteCount, diskUse)
+        request.write = WriteSize(byteCount: buffers.bytes.count + uncompressedByteCount, diskUse)
         return request
     }
 
@@ -130,7 +150,7 @@ package struct Transaction {
                 such as \(name)
                 """
         }
-        guard !commands.isEmpty, spec.changesSlots != changesSlots else { return nil }
+        guard !buffers.commands.isEmpty, spec.changesSlots != changesSlots else { return nil }
         return """
             ERR \(name) is not allowed here: CLUSTER ADDSLOTS, DELSLOTS, SETSLOT and BUMPEPOCH \
             cannot be combined with other commands in a transaction
@@ -138,17 +158,18 @@ package struct Transaction {
     }
 
     /// Copies a command whose keys are at `route`. The transaction must not be aborted.
-    mutating func append(_ spec: CommandSpec, _ frame: CommandFrame, _ route: KeyRouting) {
+    func append(_ spec: CommandSpec, _ frame: CommandFrame, _ route: KeyRouting) {
         precondition(!isAborted, "\(spec.fullName) is added to an aborted transaction")
         let id = spec.id
-        commands.append(
+        buffers.commands.append(
             Command(
-                id: id, changesSlots: spec.changesSlots, start: ranges.count, count: frame.count))
+                id: id, changesSlots: spec.changesSlots, start: buffers.ranges.count,
+                count: frame.count))
         for position in 0..<frame.count {
             let argument = frame[position]
-            ranges.append(
-                ArgumentRange(offset: UInt32(bytes.count), count: UInt32(argument.count)))
-            bytes += argument
+            buffers.ranges.append(
+                ArgumentRange(offset: UInt32(buffers.bytes.count), count: UInt32(argument.count)))
+            buffers.bytes.append(contentsOf: argument)
         }
         if routing == .anywhere {
             routing = route
@@ -159,6 +180,7 @@ package struct Transaction {
         spansDatabase = spansDatabase || !id.isKeyed && id.staysInDatabase
         if id.isKeyed, !spec.categories.contains(.string) { searchCount += frame.count }
         if spec.categories.contains(.stream), frame.mayTrimWhileAdding { trimCount += 1 }
+        if spec.inTransaction == .inUnit { hasServerCommandsInUnit = true }
         if spec.isCostly { costlyCount += 1 }
         if spec.maySelect, spec.script == nil { hasSelect = true }
         flushes = flushes || id.touchesAllKeys && id.isWrite
@@ -174,7 +196,7 @@ package struct Transaction {
     }
 
     /// Records that the last queued command runs a script with these traits.
-    mutating func noteScript(_ traits: ScriptTraits) {
+    func noteScript(_ traits: ScriptTraits) {
         hasScripts = true
         if traits.mayWrite { mayExceedBudget = true }
         if traits.has(.allowCrossSlotKeys) { hasCrossSlotScripts = true }
@@ -185,22 +207,21 @@ package struct Transaction {
 
     /// Marks the transaction as failed, and frees its commands. As in Redis, `EXEC` still routes by
     /// their slots, so it may answer with a redirect.
-    package mutating func abort() {
+    package func abort() {
         isAborted = true
-        commands = []
-        ranges = []
-        bytes = []
+        buffers = Buffers()
     }
 
     package func contains(_ isWanted: (CommandID) -> Bool) -> Bool {
-        commands.contains { isWanted($0.id) }
+        buffers.commands.contains { isWanted($0.id) }
     }
 
     /// Calls `body` with every command, in order. The frames are valid during the call.
     package func forEach(_ body: (CommandID, CommandFrame) -> Void) {
-        bytes.withUnsafeBytes { bytes in
-            ranges.withUnsafeBufferPointer { ranges in
-                for command in commands {
+        let buffers = buffers
+        buffers.bytes.withUnsafeBytes { bytes in
+            buffers.ranges.withUnsafeBufferPointer { ranges in
+                for command in buffers.commands {
                     // There are bytes, because the name of a command is never empty.
                     let frame = CommandFrame(
                         base: bytes.baseAddress!, ranges: ranges.baseAddress! + command.start,

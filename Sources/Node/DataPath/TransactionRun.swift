@@ -13,6 +13,8 @@ import RESPCodec
 /// is over. The writes are executed all or none: if the budget refuses one, the others are undone.
 struct TransactionRun {
     private let transaction: Transaction
+    /// Nil if the transaction neither runs nor loads a script.
+    private let runner: ScriptRunner?
     /// The protocol version and the size limit of the reply writer before the transaction.
     private let version: RESPVersion
     private let byteLimit: Int
@@ -28,7 +30,8 @@ struct TransactionRun {
     private var scriptsLackMemory = false
     private var written = WrittenDatabase()
 
-    init(_ transaction: Transaction, _ reply: borrowing ReplyWriter) {
+    init(_ transaction: Transaction, _ thread: some CommandThread, _ reply: borrowing ReplyWriter) {
+        runner = transaction.hasServerCommandsInUnit ? thread.scriptThread?.scriptRunner : nil
         self.transaction = transaction
         version = reply.version
         byteLimit = reply.byteLimit
@@ -54,11 +57,14 @@ struct TransactionRun {
         into reply: inout ReplyWriter
     ) -> Bool {
         defer { reply.byteLimit = byteLimit }
-        let runner = thread.scriptThread?.scriptRunner
+        let runner = runner
         if transaction.needsSavepoint {
-            let limit = runner?.effectByteLimit ?? UnitBudget.effectByteLimit
-            savepoint = Savepoint(
-                UnitBudget(requestByteCount: transaction.byteCount, effectByteLimit: limit))
+            let byteCount = transaction.byteCount
+            savepoint =
+                thread.scriptThread?.scriptRunner.savepoint(forTransactionOf: byteCount)
+                ?? Savepoint(
+                    UnitBudget(
+                        requestByteCount: byteCount, effectByteLimit: UnitBudget.effectByteLimit))
         }
         runner?.beginTransaction(
             in: unit, savepoint: savepoint, of: transaction, lacksMemory: scriptsLackMemory)
@@ -101,7 +107,7 @@ struct TransactionRun {
     ) {
         if let new = thread.protocolVersion(setBy: id, frame) { reply.version = new }
         thread.didSkip(id, frame)
-        messageEnds.append(thread.scriptThread?.scriptRunner.messageEnd ?? 0)
+        messageEnds.append(runner?.messageEnd ?? 0)
         gaps.append(reply.count)
     }
 
@@ -138,7 +144,6 @@ struct TransactionRun {
                 unit.execute(call, into: &reply)
             }
         } else {
-            let runner = thread.scriptThread?.scriptRunner
             runner?.written = written
             thread.executeOther(id, frame, into: &reply)
             written = runner?.written ?? written
@@ -171,7 +176,7 @@ struct TransactionRun {
     ) {
         savepoint?.undo(in: unit)
         thread.commitActions?.discard()
-        thread.scriptThread?.scriptRunner.discardMessages()
+        runner?.discardMessages()
         if let database { thread.select(database) }
         gaps = []
         reply.version = version
@@ -183,8 +188,9 @@ struct TransactionRun {
     func executeOthers(
         _ thread: some CommandThread, isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) {
+        guard runner != nil || !gaps.isEmpty else { return }
         let scripts = thread.scriptThread
-        scripts?.scriptRunner.endTransaction()
+        runner?.endTransaction()
         defer { if let scripts { scripts.scriptRunner.publishMessages(scripts) } }
         guard let start = gaps.first else { return }
         defer { reply.byteLimit = byteLimit }

@@ -21,6 +21,8 @@ struct Watches {
         }
     }
 
+    private static let retainedCount = 8
+
     private(set) var keys: [WatchedKey] = []
     /// Who served each key's slot at the time of its `WATCH`.
     private var tenures: [Tenure] = []
@@ -30,8 +32,18 @@ struct Watches {
     mutating func add(
         _ key: UnsafeRawBufferPointer, in slot: HashSlot, _ thread: some CommandThread
     ) {
-        keys.append(thread.keyspace.watch(key, in: slot, now: thread.wallMilliseconds))
+        keys.append(thread.store.watch(key, in: slot, now: thread.wallMilliseconds))
         tenures.append(Tenure(of: slot, thread.gate.routing))
+    }
+
+    /// Ends all watches. The memory of a few is kept for the next ones.
+    mutating func removeAll(_ thread: some CommandThread) {
+        guard !keys.isEmpty else { return }
+        thread.store.release(keys)
+        let keepsMemory = keys.count <= Self.retainedCount
+        keys.removeAll(keepingCapacity: keepsMemory)
+        tenures.removeAll(keepingCapacity: keepsMemory)
+        byteCount = 0
     }
 
     /// Whether the node will soon know who serves a watched key. `EXEC` waits for that.
@@ -44,6 +56,7 @@ struct Watches {
 
     /// Whether no watched key has changed. The unit must have been created with ``keys``.
     func areUnchanged(in unit: borrowing KeyspaceUnit, _ thread: some CommandThread) -> Bool {
+        guard !keys.isEmpty else { return true }
         let gate = thread.gate
         let now = thread.wallMilliseconds
         return zip(keys, tenures).allSatisfy { key, tenure in

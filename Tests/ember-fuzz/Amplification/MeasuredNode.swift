@@ -42,6 +42,7 @@ final class MeasuredNode: ScriptThread {
     }()
 
     let keyspace: EmbeddedKeyspace<UnguardedPartitions>
+    var store: AnyKeyspace { AnyKeyspace(keyspace.partitions) }
     let gate: ServingGate
     let scriptRunner: ScriptRunner
     private(set) var wallMilliseconds = MeasuredNode.startMilliseconds

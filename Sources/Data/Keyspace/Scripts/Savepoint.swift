@@ -23,6 +23,13 @@ package final class Savepoint {
 
     package init(_ budget: UnitBudget = UnitBudget()) { self.budget = budget }
 
+    /// Prepares a savepoint that has ended for another transaction.
+    package func renew(with budget: UnitBudget) {
+        precondition(!isLogging, "a savepoint is used again before its end")
+        self.budget = budget
+        isAbandoned = false
+    }
+
     /// Executes a command of the keyspace. ``UnitBudget/shortage`` says whether it was too much.
     package func execute(
         _ call: KeyspaceCall, in unit: borrowing KeyspaceUnit, into reply: inout ReplyWriter

@@ -31,6 +31,9 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     var pins = EntryPins()
     /// Frees large values. Nil: the thread that removes them does.
     var lazyFree: LazyFree?
+    /// Never read. An existential makes this type and ``StorePartition`` address-only. Otherwise
+    /// Swift copies all their kilobytes to the stack before each call of a non-mutating member.
+    private let addressOnly: (any Sendable)? = nil
 
     init(slotCount: Int) {
         self.slotCount = slotCount

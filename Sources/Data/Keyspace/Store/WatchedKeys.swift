@@ -54,8 +54,13 @@ private struct WatchList: Hashable {
 /// removed when the number of watched keys has doubled.
 struct WatchedKeys {
     private static let sweepMinimum = 64
+    /// A larger container is freed when it becomes empty.
+    private static let spareCapacityLimit = 16
 
     private var slots: [HashSlot: [WatchList: [WatchedKey]]] = [:]
+    /// Empty containers for the next watch, which then allocates none.
+    private var spareLists: [WatchList: [WatchedKey]] = [:]
+    private var spareList: [WatchedKey] = []
     private(set) var count = 0
     private var sweepCount = sweepMinimum
     /// The watches that a script has changed, as they were before. Nil outside of a script.
@@ -177,14 +182,20 @@ struct WatchedKeys {
     private mutating func update(
         _ slot: HashSlot, _ name: WatchList, _ body: (inout [WatchedKey]) -> Void
     ) {
-        var list = slots[slot]?.removeValue(forKey: name) ?? []
+        var lists = slots.removeValue(forKey: slot) ?? exchange(&spareLists, with: [:])
+        var list = lists.removeValue(forKey: name) ?? exchange(&spareList, with: [])
         count -= list.count
         body(&list)
         count += list.count
         if !list.isEmpty {
-            slots[slot, default: [:]][name] = list
-        } else if slots[slot]?.isEmpty == true {
-            slots[slot] = nil
+            lists[name] = list
+        } else if list.capacity <= Self.spareCapacityLimit {
+            spareList = list
+        }
+        if !lists.isEmpty {
+            slots[slot] = lists
+        } else if lists.capacity <= Self.spareCapacityLimit {
+            spareLists = lists
         }
     }
 }

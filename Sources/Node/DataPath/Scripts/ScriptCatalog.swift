@@ -48,6 +48,29 @@ final class ScriptCatalog {
         }
     }
 
+    /// The Lua states by user. Most requests come from the user of the previous one.
+    private struct States {
+        private var all: [String: Interpreter] = [:]
+        private var recentUser = ""
+        private var recent: Interpreter?
+
+        var count: Int { all.count }
+
+        subscript(user: String) -> Interpreter? {
+            mutating get {
+                if recent == nil || user != recentUser {
+                    recentUser = user
+                    recent = all[user]
+                }
+                return recent
+            }
+            set {
+                all[user] = newValue
+                recent = nil
+            }
+        }
+    }
+
     /// The maximum number of Lua states of one thread. Beyond that, all of them are dropped.
     private static let userLimit = 256
     /// A Lua state that exceeds this size after a script is closed, which frees its garbage at
@@ -57,11 +80,13 @@ final class ScriptCatalog {
     private let serving: ServingState
     private let registry: ScriptRegistry
     private var scripts: [ScriptDigest: ScriptCache.Script] = [:]
+    /// By a hash of the source.
+    private var digests: [Int: ScriptDigest] = [:]
     private var cacheGeneration: UInt64 = 0
     private var functions: FunctionIndex
     private var functionGeneration: UInt64 = 0
-    private var scriptStates: [String: Interpreter] = [:]
-    private var functionStates: [String: Interpreter] = [:]
+    private var scriptStates = States()
+    private var functionStates = States()
     /// The state of the present script.
     private var current: Interpreter?
     /// Seeds `math.random` differently in each Lua state.
@@ -81,11 +106,7 @@ final class ScriptCatalog {
         switch naming {
         case .source:
             followCache()
-            do {
-                return .script(ScriptDigest(of: name), try ScriptHeader(of: name).flags)
-            } catch {
-                return .missing(error.text)
-            }
+            return find(source: name)
         case .digest:
             followCache()
             guard let digest = ScriptDigest(digits: name), let script = script(digest) else {
@@ -99,13 +120,35 @@ final class ScriptCatalog {
         }
     }
 
+    /// Clients that use `EVAL` send the same sources again and again. A known one is found by a
+    /// hash that costs a fraction of SHA-1, and its shebang is not parsed again.
+    private func find(source: UnsafeRawBufferPointer) -> Target {
+        var hasher = Hasher()
+        hasher.combine(bytes: source)
+        let hash = hasher.finalize()
+        if let digest = digests[hash], let script = scripts[digest],
+            script.source.elementsEqual(source)
+        {
+            return .script(digest, script.flags)
+        }
+        let digest = ScriptDigest(of: source)
+        // Only for a script that has compiled, so the size of the cache limits these entries too.
+        if scripts[digest] != nil { digests[hash] = digest }
+        do {
+            return .script(digest, try ScriptHeader(of: source).flags)
+        } catch {
+            return .missing(error.text)
+        }
+    }
+
     /// Clears this thread's scripts if any were removed from the node's shared script cache.
     func followCache() {
         let generation = registry.cache.generation
         guard generation != cacheGeneration else { return }
         cacheGeneration = generation
         scripts = [:]
-        scriptStates = [:]
+        digests = [:]
+        scriptStates = States()
     }
 
     private func followFunctions() {
@@ -113,7 +156,7 @@ final class ScriptCatalog {
         guard generation != functionGeneration else { return }
         functionGeneration = generation
         functions = serving.functions
-        functionStates = [:]
+        functionStates = States()
     }
 
     private func script(_ digest: ScriptDigest) -> ScriptCache.Script? {
@@ -198,8 +241,8 @@ final class ScriptCatalog {
             return known
         }
         if scriptStates.count + functionStates.count >= Self.userLimit {
-            scriptStates = [:]
-            functionStates = [:]
+            scriptStates = States()
+            functionStates = States()
         }
         let new = Interpreter(registry, isOfFunctions: isOfFunctions, seed: seeds.next())
         if isOfFunctions { functionStates[user] = new } else { scriptStates[user] = new }

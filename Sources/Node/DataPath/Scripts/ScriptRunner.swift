@@ -21,6 +21,7 @@ package final class ScriptRunner {
     var written = WrittenDatabase()
     private let registry: ScriptRegistry
     private let catalog: ScriptCatalog
+    private let transactionSavepoint = Savepoint()
     /// Whether memory was short when the present `EXEC` began; nil outside of `EXEC`.
     private var transactionLacksMemory: Bool?
     /// Whether the current `EXEC` was admitted as a write, so that its scripts may write.
@@ -53,11 +54,16 @@ package final class ScriptRunner {
     // MARK: Requests
 
     /// Runs the script of a request and writes its reply, or makes the request wait.
+    ///
+    /// - Returns: Where the declared keys are.
+    @discardableResult
     package func execute(
         _ id: CommandID, _ frame: CommandFrame, _ thread: any ScriptThread,
         into reply: inout ReplyWriter
-    ) {
-        execute(id, frame, thread, holdingAll: false, into: &reply)
+    ) -> KeyRouting {
+        let routing = thread.commands.routing(of: frame, for: id, in: thread.database)
+        execute(id, frame, at: routing, thread, holdingAll: false, into: &reply)
+        return routing
     }
 
     /// Makes one attempt to run the script.
@@ -65,8 +71,8 @@ package final class ScriptRunner {
     /// - Parameter holdingAll: Whether to lock all databases, because an earlier attempt needed
     ///   several.
     private func execute(
-        _ id: CommandID, _ frame: CommandFrame, _ thread: any ScriptThread, holdingAll: Bool,
-        into reply: inout ReplyWriter
+        _ id: CommandID, _ frame: CommandFrame, at routing: KeyRouting, _ thread: any ScriptThread,
+        holdingAll: Bool, into reply: inout ReplyWriter
     ) {
         let commands = thread.commands
         guard let naming = commands.script(of: id) else {
@@ -84,7 +90,6 @@ package final class ScriptRunner {
         let database = run.database
         if holdingAll { run.usesAllSlots = true }
         if !isInTransaction { written = WrittenDatabase() }
-        let routing = commands.routing(of: frame, for: id, in: database)
         unit.begin(
             with: UnitBudget(requestByteCount: frame.byteCount, effectByteLimit: effectByteLimit))
         watch.begin(frame, isFunction: naming == .function, on: thread)
@@ -98,7 +103,7 @@ package final class ScriptRunner {
         if let database, database != run.database { thread.select(database) }
         finish(run, into: &reply)
         if case .needsAllSlots = run.interruption {
-            execute(id, frame, thread, holdingAll: true, into: &reply)
+            execute(id, frame, at: routing, thread, holdingAll: true, into: &reply)
         }
     }
 
@@ -134,6 +139,14 @@ package final class ScriptRunner {
                 flags: catalog.find(frame[1], as: $0).flags,
                 isReadOnlyCommand: spec.flags.contains(.readOnly))
         }
+    }
+
+    /// The savepoint for a transaction of this thread, with or without scripts. It keeps its memory
+    /// from one to the next.
+    func savepoint(forTransactionOf byteCount: Int) -> Savepoint {
+        transactionSavepoint.renew(
+            with: UnitBudget(requestByteCount: byteCount, effectByteLimit: effectByteLimit))
+        return transactionSavepoint
     }
 
     /// Makes the following scripts part of the transaction, until ``endTransaction()``.
@@ -285,7 +298,7 @@ package final class ScriptRunner {
         } else {
             unit.commit()
             if run.hasWritten { thread.acknowledgeWrite() }
-            messages += run.messages
+            if !run.messages.isEmpty { messages += run.messages }
             if !isInTransaction { thread.commitActions?.run() }
         }
         if !isInTransaction { unit.release() }

@@ -5,7 +5,9 @@ import RESPCodec
 
 /// One row of the table of commands that the server executes itself. The commands on keys have
 /// their rows in the families of `Keyspace`.
-struct ServerCommand: Sendable {
+///
+/// It is a class, so that a request does not copy its row.
+final class ServerCommand: Sendable {
     /// The kinds differ in what the handler may reach. A row takes the first one that is enough.
     enum Handler: Sendable {
         /// Answers at once.
@@ -43,10 +45,12 @@ struct ServerCommand: Sendable {
     /// sense names every slot twice: 400 KB.
     private static let controlByteLimit = 1 << 20
 
-    private(set) var spec: CommandSpec
+    let spec: CommandSpec
     let handler: Handler
     let slotChange: SlotChangeParser?
     private let carriesData: Bool
+    /// Whether a standalone Redis refuses it. `READONLY` and `READWRITE` do no harm, and pass.
+    private let needsSlots: Bool
 
     /// - Parameters:
     ///   - arity: Number of arguments with the name; negative: at least that many.
@@ -55,7 +59,7 @@ struct ServerCommand: Sendable {
     ///     unknown in a transaction.
     ///   - carriesData: Whether the arguments are keys or values, which may have any size.
     ///   - slotChange: Reads the request as one step of a transaction of slot changes.
-    init(
+    convenience init(
         _ name: StaticString, _ arity: Int, _ flags: CommandFlags, keys: [KeySpec] = [],
         acl categories: CommandCategories = [], tips: CommandTips = [],
         channels: ChannelSpec = .none, script: ScriptNaming? = nil,
@@ -63,32 +67,33 @@ struct ServerCommand: Sendable {
         slotChange: SlotChangeParser? = nil, _ handler: Handler
     ) {
         let categories = categories.withImplied(by: flags)
-        spec = CommandSpec(name, arity, flags, keys: keys, categories, tips: tips)
+        var spec = CommandSpec(name, arity, flags, keys: keys, categories, tips: tips)
         spec.inTransaction = slotChange == nil ? inTransaction : .slotChange
         spec.isListed = isListed
         spec.channels = channels
         spec.script = script
+        self.init(spec, handler, slotChange: slotChange, carriesData: carriesData)
+    }
+
+    private init(
+        _ spec: CommandSpec, _ handler: Handler, slotChange: SlotChangeParser?, carriesData: Bool
+    ) {
+        self.spec = spec
         self.handler = handler
         self.slotChange = slotChange
         self.carriesData = carriesData
+        let family = (spec.container ?? spec.name).description
+        needsSlots = ["cluster", "clusterscan", "asking"].contains(family)
     }
 
     func asSubcommand(of container: StaticString) -> ServerCommand {
-        var command = self
-        command.spec.container = container
-        return command
+        var spec = spec
+        spec.container = container
+        return ServerCommand(spec, handler, slotChange: slotChange, carriesData: carriesData)
     }
 
     func accepts(sizeOf frame: CommandFrame) -> Bool {
         carriesData || frame.byteCount <= Self.controlByteLimit
-    }
-
-    /// Whether a standalone Redis refuses it. `READONLY` and `READWRITE` do no harm, and pass.
-    private var needsSlots: Bool {
-        switch (spec.container ?? spec.name).description {
-        case "cluster", "clusterscan", "asking": true
-        default: false
-        }
     }
 
     /// Runs the handler. The table has checked the number of arguments.
@@ -101,7 +106,7 @@ struct ServerCommand: Sendable {
                     \(Self.controlByteLimit) bytes
                     """)
         }
-        if client.database != nil, needsSlots {
+        if needsSlots, client.database != nil {
             return reply.error(text: noClusterError)
         }
         do throws(CommandError) {

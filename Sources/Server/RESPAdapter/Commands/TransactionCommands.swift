@@ -35,7 +35,11 @@ enum TransactionCommands {
     }
 
     static func unwatch(_: Request, _ client: Client, into reply: inout ReplyWriter) {
-        client.withSession { $0.unwatch(client) }
+        client.withSession { session in
+            // A short request may release many keys.
+            if session.byteCount > 16 << 10 { client.thread.gate.nextRefresh = 0 }
+            session.unwatch(client)
+        }
         reply.ok()
     }
 }

@@ -191,6 +191,7 @@ extension Client: CommandThread {
     var commands: CommandTable { thread.commands }
     var gate: ServingGate { thread.gate }
     var keyspace: NodeKeyspace { server.keyspace }
+    var store: AnyKeyspace { AnyKeyspace(server.keyspace.partitions) }
     var wallMilliseconds: Int64 { thread.wallMilliseconds }
     var database: Database? { connection.database }
     var asking: Asking? { options.asking }

@@ -19,8 +19,8 @@ extension Client: ScriptThread {
 
     func runScript(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         renewPublishBudgets()
-        scriptRunner.execute(id, frame, self, into: &reply)
-        chargeTime(to: commands.routing(of: frame, for: id, in: database))
+        let routing = scriptRunner.execute(id, frame, self, into: &reply)
+        chargeTime(to: routing)
     }
 
     // MARK: The reply

@@ -13,6 +13,7 @@ struct SimIOThread: CommandThread {
 
     var gate: ServingGate { process.gate }
     var keyspace: EmbeddedKeyspace<UnguardedPartitions> { process.keyspace }
+    var store: AnyKeyspace { AnyKeyspace(keyspace.partitions) }
 
     func wait(for _: RequestWait) { process.isPostponed = true }
 

@@ -144,6 +144,7 @@ private final class SimScriptThread: ScriptThread {
     var commands: CommandTable { Self.table }
     var gate: ServingGate { process.gate }
     var keyspace: EmbeddedKeyspace<UnguardedPartitions> { process.keyspace }
+    var store: AnyKeyspace { AnyKeyspace(keyspace.partitions) }
     var scriptRunner: ScriptRunner { process.scriptRunner }
     var userName: String { "default" }
     var pausesWrites: Bool { false }
