@@ -1,6 +1,8 @@
+import ClusterService
 import DataPath
 import EmberCluster
 import Keyspace
+import Synchronization
 import Testing
 
 @testable import RESPAdapter
@@ -99,7 +101,8 @@ import Testing
             try await client.send("GET k\r\nSETRANGE k 0 x\r\n")
             let held = { node.server.context.memory.heldBytes.load(ordering: .relaxed) }
             let byteCount = (bulk(value) + ":100000\r\n").utf8.count
-            try await client.wait { held() == byteCount }
+            let other = try await node.client()
+            try await other.wait { held() == byteCount }
             effects.release(through: 1)
             try await expect(client, gets: bulk(value))
             try await client.expectReply(is: ":100000\r\n")

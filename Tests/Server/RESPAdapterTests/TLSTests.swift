@@ -47,6 +47,19 @@ import TransportSecurity
         return try Tool(["redis-cli"] + server + shown + ["PING"]).finish().text
     }
 
+    @Test func `a large string is sealed as it was read`() async throws {
+        let settings = TLSSettings(showing: try ca.issue("node"), trusting: ca.file)
+        try await withTLSNode(settings) { node, _ in
+            let client = try await connect(node)
+            let value = String(repeating: "0123456", count: 30_000)
+            try await client.expect("SET", "k", value, is: "+OK\r\n")
+            try await client.send("GET k\r\nSETRANGE k 0 x\r\n")
+            let isWhole = try await client.reply() == "$210000\r\n\(value)\r\n"
+            #expect(isWhole)
+            try await client.expectReply(is: ":210000\r\n")
+        }
+    }
+
     @Test func `a subscriber gets its messages`() async throws {
         let settings = TLSSettings(showing: try ca.issue("node"), trusting: ca.file)
         try await withTLSNode(settings) { node, _ in
