@@ -136,6 +136,7 @@ package struct CommandTable: @unchecked Sendable {
 
     /// In the order of `COMMAND`.
     package func subcommands(of container: CommandID) -> [CommandSpec] {
+        guard isContainer(container) else { return [] }
         let container = self[container]
         return listed { $0.isSubcommand(of: container) }
     }
@@ -159,8 +160,10 @@ package struct CommandTable: @unchecked Sendable {
         }
     }
 
-    /// The command or subcommand that a request names, listed or not, whatever its arity. Slow.
+    /// The command or subcommand that a request names, listed or not, whatever its arity. It is
+    /// slow for subcommands and unlisted commands.
     package func command(for frame: CommandFrame) -> CommandSpec? {
+        if let id = command(named: frame[0]), !isContainer(id) { return self[id] }
         let family = all.filter { equalsIgnoringCase(frame[0], $0.container ?? $0.name) }
         guard family.count > 1, frame.count > 1 else { return family.first { $0.container == nil } }
         return family.first { $0.container != nil && equalsIgnoringCase(frame[1], $0.name) }

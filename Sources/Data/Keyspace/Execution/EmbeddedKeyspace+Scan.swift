@@ -255,14 +255,8 @@ extension StorePartition {
         }
         let keyCount = servedKeyCount
         guard keyCount > 0 else { return nil }
-        var rest = generator.next(upperBound: UInt64(keyCount))
-        var next = nextServed(from: 0)
-        while let tableIndex = next {
-            let count = UInt64(contents.tables[tableIndex].count)
-            if rest < count { return contents.tables[tableIndex].random(using: &generator) }
-            rest -= count
-            next = nextServed(from: tableIndex + 1)
-        }
-        return nil
+        let rank = Int(generator.next(upperBound: UInt64(keyCount)))
+        guard let index = contents.table(ofRank: rank, among: keeping.served) else { return nil }
+        return contents.tables[index].random(using: &generator)
     }
 }

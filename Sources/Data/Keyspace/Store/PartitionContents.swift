@@ -85,6 +85,11 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
 
     /// The same for a number that is kept under the index of its table.
     func sum(ofIndicesOutside tableIndices: [UInt64], _ number: (Int) -> Int) -> Int {
+        // This first loop has no branch, so the compiler vectorizes it.
+        let outside = tableIndices.withUnsafeBufferPointer { inside in
+            (0..<wordCount).reduce(UInt64(0)) { $0 | occupied[$1] & ~inside[$1] }
+        }
+        guard outside != 0 else { return 0 }
         var count = 0
         for index in 0..<wordCount {
             var rest = occupied[index] & ~tableIndices[index]
@@ -94,6 +99,21 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
             }
         }
         return count
+    }
+
+    /// The index of the table with the key of this rank, among the tables whose bit is set.
+    func table(ofRank rank: Int, among tableIndices: [UInt64]) -> Int? {
+        var rank = rank
+        for index in 0..<wordCount {
+            var rest = occupied[index] & tableIndices[index]
+            while rest != 0 {
+                let tableIndex = index &* 64 &+ rest.trailingZeroBitCount
+                rank &-= Int(tables[tableIndex].count)
+                if rank < 0 { return tableIndex }
+                rest &= rest &- 1
+            }
+        }
+        return nil
     }
 
     mutating func insert(_ entry: Entry, into tableIndex: Int) {

@@ -10,18 +10,18 @@ enum ClusterQueries {
 
     static func info(_ request: Request, into reply: inout ReplyWriter) {
         let server = request.server
-        server.topology.clusterInfo.text(server.published).withUnsafeBytes { reply.verbatim($0) }
+        server.topology.clusterInfo.value(server.published).withUnsafeBytes { reply.verbatim($0) }
     }
 
     static func topology(_ kind: TopologyReplies.Kind) -> ServerCommand.Handler {
         .now {
             $0.server.topology.write(
-                kind, of: $0.view.lastKnown, isTLS: $0.sender.isTLS, into: &$1)
+                kind, of: $0.server.published, isTLS: $0.sender.isTLS, into: &$1)
         }
     }
 
     static func myID(_ request: Request, into reply: inout ReplyWriter) {
-        reply.bulk(text: "\(request.view.lastKnown.selfID)")
+        reply.bulk(text: request.ownPlace.id)
     }
 
     static func myShardID(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {

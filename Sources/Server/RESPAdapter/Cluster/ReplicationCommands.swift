@@ -21,8 +21,7 @@ enum ReplicationCommands {
     static func wait(
         _ request: Request, _ client: Client, into reply: inout ReplyWriter
     ) throws(CommandError) {
-        let view = request.view
-        guard view.state.role(of: view.selfID) != .replica else {
+        guard !request.ownPlace.isReplica else {
             throw .line(
                 """
                 ERR WAIT cannot be used with replica instances. Please also note that since Redis \
@@ -51,8 +50,7 @@ enum ReplicationCommands {
             throw .line("ERR value is out of range, must be positive")
         }
         let deadline = try Self.deadline(of: request, client)
-        let view = request.view
-        guard view.state.role(of: view.selfID) != .replica else {
+        guard !request.ownPlace.isReplica else {
             throw .line(
                 """
                 ERR WAITAOF cannot be used with replica instances. Please also note that writes \

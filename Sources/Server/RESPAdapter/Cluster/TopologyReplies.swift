@@ -31,6 +31,8 @@ final class TopologyReplies: Sendable {
 
     fileprivate struct Cache {
         var basis: Basis?
+        /// `basis` is that of the view of this generation, or of a later one.
+        var generation: UInt64 = 0
         /// The reports that `basis` was last compared with. Kept, so that no other array can have
         /// their address: the same address means the same reports.
         var reports: [MemberReport] = []
@@ -38,17 +40,27 @@ final class TopologyReplies: Sendable {
         var replies = [[UInt8]?](repeating: nil, count: 4 * Kind.allCases.count)
     }
 
-    let clusterInfo = PreparedText { view, published in
-        Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)
+    let clusterInfo = ViewCache<[UInt8]> { view, published in
+        let view = view.lastKnown
+        return Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)
     }
-    let identityInfo = PreparedText { view, _ in RESPAdapter.identityInfo(view) }
+    let identityInfo = ViewCache { view, _ in RESPAdapter.identityInfo(view.lastKnown) }
+    let ownPlace = ViewCache { view, _ in OwnPlace(view) }
     private let cache = Mutex(Cache())
 
-    /// Writes the reply of this kind to the view, in the protocol version of `reply`.
-    func write(_ kind: Kind, of view: ClusterView, isTLS: Bool, into reply: inout ReplyWriter) {
+    /// Writes the reply of this kind to the latest view, in the protocol version of `reply`.
+    func write(
+        _ kind: Kind, of published: PublishedState, isTLS: Bool, into reply: inout ReplyWriter
+    ) {
         let index = 4 * kind.rawValue + (isTLS ? 2 : 0) + (reply.version == .three ? 1 : 0)
+        let generation = published.viewGeneration
+        if let known = cache.withLock({ $0.generation == generation ? $0.replies[index] : nil }) {
+            return known.withUnsafeBytes { reply.raw($0) }
+        }
+        let view = published.view.lastKnown
         let known = cache.withLock { cache in
             cache.follow(view)
+            cache.generation = generation
             return cache.replies[index]
         }
         if let known { return known.withUnsafeBytes { reply.raw($0) } }
@@ -72,6 +84,23 @@ final class TopologyReplies: Sendable {
         }
         return Array(reply.bytes)
     }
+}
+
+/// The facts about this node that `HELLO`, `WAIT` and `CLUSTER MYID` need from the view.
+struct OwnPlace: Sendable {
+    let id: String
+    let zone: String
+    let isReplica: Bool
+
+    init(_ view: ClusterView) {
+        id = "\(view.selfID)"
+        zone = view.selfZone
+        isReplica = view.state.role(of: view.selfID) == .replica
+    }
+}
+
+extension Request {
+    var ownPlace: OwnPlace { server.topology.ownPlace.value(server.published) }
 }
 
 extension TopologyReplies.Cache {

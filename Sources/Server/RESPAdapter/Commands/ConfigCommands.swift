@@ -7,6 +7,10 @@ import Synchronization
 
 /// The subcommands of `CONFIG`.
 enum ConfigCommands {
+    /// All names in the order of the reply, each with the position of its parameter.
+    private static let names = ConfigParameter.all.enumerated().flatMap { index, parameter in
+        parameter.names.map { (name: $0, parameter: index) }
+    }
 
     static func resetStatistics(_ request: Request, into reply: inout ReplyWriter) {
         request.server.statistics.reset(request.server)
@@ -16,20 +20,41 @@ enum ConfigCommands {
 
     /// `CONFIG GET pattern [pattern ...]`
     static func get(_ request: Request, into reply: inout ReplyWriter) {
-        let patterns = (2..<request.count).map { request.frame[$0].map(\.lowercased) }
         var matcher = GlobMatcher()
-        let names = ConfigParameter.all.flatMap { parameter in
-            parameter.names.map { (name: $0, parameter: parameter) }
-        }
-        let found = names.filter { name, _ in
-            let bytes = UnsafeRawBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
-            return patterns.contains { pattern in
-                pattern.withUnsafeBytes { matcher.matches($0, bytes) }
+        var isFound = [Bool](repeating: false, count: names.count)
+        for position in 2..<request.count {
+            let pattern = request.frame[position]
+            if pattern.contains(where: isSpecial) {
+                mark(&isFound, matching: pattern.map(\.lowercased), by: &matcher)
+            } else if let index = names.firstIndex(where: { equalsIgnoringCase(pattern, $0.name) })
+            {
+                isFound[index] = true
             }
         }
         if matcher.isExhausted { return GlobMatcher.refuse(into: &reply) }
-        reply.map(found.count)
-        for (name, parameter) in found { reply.field(name, parameter.value(request.server)) }
+        reply.map(isFound.count { $0 })
+        for index in isFound.indices where isFound[index] {
+            let (name, parameter) = names[index]
+            reply.field(name, ConfigParameter.all[parameter].value(request.server))
+        }
+    }
+
+    private static func isSpecial(_ byte: UInt8) -> Bool {
+        switch Unicode.Scalar(byte) {
+        case "*", "?", "[", "\\": true
+        default: false
+        }
+    }
+
+    /// Sets the flags of the ``names`` that match.
+    private static func mark(
+        _ isFound: inout [Bool], matching pattern: [UInt8], by matcher: inout GlobMatcher
+    ) {
+        for index in names.indices where !isFound[index] {
+            let name = names[index].name
+            let bytes = UnsafeRawBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
+            isFound[index] = pattern.withUnsafeBytes { matcher.matches($0, bytes) }
+        }
     }
 
     /// `CONFIG SET name value [name value ...]`. All values are changed or none, as in Redis. A

@@ -125,7 +125,7 @@ struct InfoCommand {
         info.field("arch_bits", Int.bitWidth)
         info.field("multiplexing_api", "epoll")
         info.field("process_id", ProcessMetrics.processID)
-        info.lines(server.topology.identityInfo.text(server.published))
+        info.lines(server.topology.identityInfo.value(server.published))
         info.field("tcp_port", sender.channel.localAddress?.port ?? 0)
         info.field("server_time_usec", NodeClock.wallMicroseconds())
         info.field("uptime_in_seconds", uptime)

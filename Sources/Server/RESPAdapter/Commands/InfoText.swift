@@ -1,3 +1,5 @@
+import RESPCodec
+
 /// Writes `name:value` lines into one block of bytes. `INFO` has over a hundred lines, and a string
 /// for each would cost more than the rest of the request.
 struct InfoText {
@@ -97,13 +99,11 @@ struct InfoText {
 
     private mutating func append(_ value: some FixedWidthInteger, digits: Int = 1) {
         if value < 0 { bytes.append(UInt8(ascii: "-")) }
-        var rest = UInt64(value.magnitude)
-        let start = bytes.count
-        while rest > 0 || bytes.count - start < digits {
-            bytes.append(UInt8(ascii: "0") + UInt8(rest % 10))
-            rest /= 10
+        withUnsafeTemporaryAllocation(byteCount: 32, alignment: 1) { text in
+            let count = writeDigits(UInt64(value.magnitude), to: text.baseAddress!)
+            for _ in count..<max(count, digits) { bytes.append(UInt8(ascii: "0")) }
+            bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: text[..<count]))
         }
-        bytes[start...].reverse()
     }
 }
 

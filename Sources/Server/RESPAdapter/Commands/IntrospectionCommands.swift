@@ -6,6 +6,14 @@ import RESPCodec
 enum IntrospectionCommands {
     private static var table: CommandTable { ServerCommand.table }
 
+    static let topLevelCount = table.topLevel.count
+    /// Each command, followed by its subcommands.
+    private static let listed = table.topLevel.flatMap { [$0] + table.subcommands(of: $0.id) }
+    // Many clients ask for one of these on each connection.
+    private static let allInfo = ConstantReply { table.describeAll(into: &$0) }
+    private static let allDocs = ConstantReply { CommandDocs.describe(table.topLevel, into: &$0) }
+    private static let allNames = ConstantReply { write(namesOf: listed, into: &$0) }
+
     /// The command of a name such as `get` or `cluster|nodes`.
     private static func command(named name: UnsafeRawBufferPointer) -> CommandID? {
         guard let bar = name.firstIndex(of: UInt8(ascii: "|")) else {
@@ -18,7 +26,7 @@ enum IntrospectionCommands {
 
     /// `COMMAND` and `COMMAND INFO [command ...]`
     static func info(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
-        guard request.count > 2 else { return table.describeAll(into: &reply) }
+        guard request.count > 2 else { return allInfo.write(into: &reply) }
         // One name can ask for kilobytes.
         guard request.count - 2 <= 1_024 else {
             throw .line("ERR COMMAND INFO takes at most 1024 names")
@@ -35,7 +43,7 @@ enum IntrospectionCommands {
 
     /// `COMMAND DOCS [command ...]`. An unknown name is left out, and so is a repeated one.
     static func docs(_ request: Request, into reply: inout ReplyWriter) {
-        guard request.count > 2 else { return CommandDocs.describe(table.topLevel, into: &reply) }
+        guard request.count > 2 else { return allDocs.write(into: &reply) }
         var seen = Set<CommandID>()
         let named = (2..<request.count).compactMap { command(named: request.frame[$0]) }
         CommandDocs.describe(
@@ -44,28 +52,32 @@ enum IntrospectionCommands {
 
     /// `COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]`
     static func list(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
-        let all = table.topLevel.flatMap { [$0] + table.subcommands(of: $0.id) }
-        var specs = all
+        guard request.count > 2 else { return allNames.write(into: &reply) }
+        let specs: [CommandSpec]
         if request.count == 5, request.has("filterby", at: 2) {
             if request.has("module", at: 3) {
                 specs = []
             } else if request.has("pattern", at: 3) {
                 var matcher = GlobMatcher()
                 let pattern = request.frame[4]
-                specs = all.filter { spec in
+                specs = listed.filter { spec in
                     var name = spec.fullName
                     return name.withUTF8 { matcher.matches(pattern, UnsafeRawBufferPointer($0)) }
                 }
                 if matcher.isExhausted { return GlobMatcher.refuse(into: &reply) }
             } else if request.has("aclcat", at: 3) {
                 let category = CommandCategories(name: request.text(at: 4).lowercased())
-                specs = all.filter { category?.isSubset(of: $0.categories) == true }
+                specs = listed.filter { category?.isSubset(of: $0.categories) == true }
             } else {
                 throw .syntax
             }
-        } else if request.count != 2 {
+        } else {
             throw .syntax
         }
+        write(namesOf: specs, into: &reply)
+    }
+
+    private static func write(namesOf specs: [CommandSpec], into reply: inout ReplyWriter) {
         reply.array(specs.count)
         for spec in specs { reply.bulk(text: spec.fullName) }
     }

@@ -9,7 +9,9 @@ import RESPCodec
 
 /// A node's part in its shard, from the log, and what its links know.
 struct ReplicationPicture {
-    private let view: ClusterView
+    private let durability: ClusterSettings.Durability
+    /// The other members of the shard that are in sync.
+    private let inSyncCount: Int
     private let status: ReplicationStatus?
     /// Nil on a primary.
     private let primary: NodeAddress?
@@ -24,18 +26,21 @@ struct ReplicationPicture {
         isTLS: Bool
     ) {
         let view = view.withPreview
-        self.view = view
-        let shard = view.selfNode.flatMap { view.state.shards[$0.shard] }
+        // Each access to the state of a view copies it.
+        let state = view.state
+        let shard = view.selfNode.flatMap { state.shards[$0.shard] }
+        durability = state.settings.durability
+        inSyncCount = (shard?.activeInSync ?? []).count { $0.node != view.selfID }
         let status = status?.shard == shard?.id ? status : nil
         self.status = status
         let leader =
             role == nil
-            ? shard.flatMap { view.state.nodes[$0.primary] }
-            : view.state.primary(of: Database.zero.slot)
+            ? shard.flatMap { state.nodes[$0.primary] }
+            : state.primary(of: Database.zero.slot)
         let other = leader?.id == view.selfID ? nil : leader?.forClients.address(forTLS: isTLS)
         primary = role?.isPrimary == false ? other ?? Self.unknownPrimary : other
         replicas = (status?.replicas ?? []).compactMap { link in
-            view.state.nodes[link.node].map { ($0.forClients.address(forTLS: isTLS), link) }
+            state.nodes[link.node].map { ($0.forClients.address(forTLS: isTLS), link) }
         }
     }
 
@@ -81,7 +86,7 @@ struct ReplicationPicture {
     func writeInfo(to info: inout InfoText) {
         if let primary { writeLink(to: primary, &info) } else { writeReplicas(&info) }
         info.field(
-            "ember_durability", view.state.settings.durability == .sync ? "sync" : "async")
+            "ember_durability", durability == .sync ? "sync" : "async")
         if let guarantee = status?.guarantee {
             info.field("ember_guarantee", text: guarantee.rawValue)
         }
@@ -103,8 +108,7 @@ struct ReplicationPicture {
         info.field("role", "master")
         info.field("connected_slaves", replicas.count)
         // Redis counts those that its own rule for writes accepts.
-        let inSync = view.selfNode.flatMap { view.state.shards[$0.shard] }?.activeInSync ?? []
-        info.field("min_slaves_good_slaves", inSync.count { $0.node != view.selfID })
+        info.field("min_slaves_good_slaves", inSyncCount)
         for (number, replica) in replicas.enumerated() {
             let address = replica.address
             let state = replica.link.link == .connected ? "online" : "send_bulk"

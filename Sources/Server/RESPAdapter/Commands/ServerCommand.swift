@@ -133,7 +133,6 @@ extension CommandID {
     static let flushDatabase = named("flushdb")
     static let flushScripts = named("script|flush")
     static let hello = named("hello")
-    static let ping = named("ping")
     static let select = named("select")
     static let setUser = named("acl|setuser")
     static let unpause = named("client|unpause")

@@ -236,7 +236,9 @@ extension ServerCommand {
     ]
 
     private static let command: [Row] = [
-        Row("count", 2, .always, acl: .connection, .now { $1.integer(table.topLevel.count) }),
+        Row(
+            "count", 2, .always, acl: .connection,
+            .now { $1.integer(IntrospectionCommands.topLevelCount) }),
         Row(
             "docs", -2, .always, acl: .connection, tips: [.nondeterministicOrder],
             .now(IntrospectionCommands.docs)),

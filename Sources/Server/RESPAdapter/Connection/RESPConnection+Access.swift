@@ -206,7 +206,9 @@ extension RESPConnection {
     private var caller: Caller { caller(of: lastCommand) }
 
     private func caller(of id: CommandID) -> Caller {
-        let action = ServerCommand.table[id].fullName.uppercased().replacing("|", with: " ")
+        let spec = ServerCommand.table[id]
+        let name = spec.container.map { "\($0) \(spec.name)" } ?? spec.name.description
+        let action = name.uppercased()
         guard let login = access.login else {
             let nobody = Principal(name: "", role: nil)
             return Caller(principal: nobody, address: info.address, action: action)

@@ -351,15 +351,18 @@ extension RESPConnection {
             return admitAndExecute(id, frame, at: .anywhere, into: &reply)
         }
         Client(self).execute(id, frame, into: &reply)
-        // `INFO` and others read all partitions or members.
-        if id != .ping { thread.gate.nextRefresh = 0 }
+        // `INFO` and others read all partitions or members. Of the fast commands, `PUBLISH` visits
+        // subscribers, and `AUTH` hashes a password.
+        let flags = thread.commands.flags(of: id)
+        if flags.intersection([.fast, .pubSub, .noAuth]) != .fast { thread.gate.nextRefresh = 0 }
     }
 
     // MARK: Replies
 
     /// The client gets the replies to the rest of its pipeline first.
     func closeIfAtWrongNode(after reply: UnsafeRawBufferPointer) {
-        guard reply.starts(with: "-READONLY ".utf8) || reply.starts(with: "-CLUSTERDOWN ".utf8)
+        guard reply.first == UInt8(ascii: "-"),
+            reply.starts(with: "-READONLY ".utf8) || reply.starts(with: "-CLUSTERDOWN ".utf8)
         else { return }
         let lease = server.published.view.state.settings.effectiveLease ?? .zero
         if thread.roles.closesRefusedClient(connectedAt: info.since, lease: lease) {

@@ -19,9 +19,11 @@ struct ClientRights: Sendable {
     init(_ permissions: Permissions? = nil, generation: UInt64 = 0) {
         self.permissions = permissions
         self.generation = generation
-        let subscription = words("subscribe", "__redis__:invalidate")
         takesInvalidations =
-            permissions.map { $0.allowsTracking || $0.allows(.subscribe, subscription) } ?? false
+            permissions.map {
+                $0.allowsTracking
+                    || $0.allows(.subscribe, words("subscribe", "__redis__:invalidate"))
+            } ?? false
     }
 
     /// Whether the client may see the arguments that other clients have sent.

@@ -135,7 +135,7 @@ final class SurplusConnection: ChannelInboundHandler, RemovableChannelHandler {
             let info = server.registry.admit(channel, of: kind, at: NodeClock.now())
         else { return refuse(context) }
         isDecided = true
-        server.keepAlive.apply(to: channel)
+        server.keepAlive.apply(toAccepted: channel)
         let pipeline = context.pipeline.syncOperations
         do {
             try pipeline.addHandler(RESPConnection(server, info: info, thread: thread))

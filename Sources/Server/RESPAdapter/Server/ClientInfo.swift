@@ -74,7 +74,7 @@ final class ClientInfo: Sendable {
         pushes = PushBuffer(id: id)
         since = now
         address = Self.text(channel.remoteAddress)
-        host = channel.remoteAddress?.ipAddress ?? "?"
+        host = Self.host(of: channel.remoteAddress)
         localAddress = Self.text(channel.localAddress)
         activeAt = Atomic(now.nanoseconds)
     }
@@ -149,6 +149,15 @@ final class ClientInfo: Sendable {
 
     private static func text(_ address: SocketAddress?) -> String {
         guard let address, let port = address.port else { return "?:0" }
-        return "\(address.ipAddress ?? "?"):\(port)"
+        return host(of: address) + ":" + String(port)
+    }
+
+    /// NIO has already formatted the addresses of a socket, and `ipAddress` would do it again.
+    private static func host(of address: SocketAddress?) -> String {
+        switch address {
+        case .v4(let known) where !known.host.isEmpty: known.host
+        case .v6(let known) where !known.host.isEmpty: known.host
+        default: address?.ipAddress ?? "?"
+        }
     }
 }

@@ -236,26 +236,22 @@ package final class RESPServer: Sendable {
         _ context: ServerContext, _ group: MultiThreadedEventLoopGroup, _ threads: [IOThread],
         _ kind: PortKind
     ) -> ServerBootstrap {
-        let pause = context.settings.outputPauseBytes
-        return ServerBootstrap(group: group)
+        ServerBootstrap(group: group)
+            // Accepted sockets inherit it.
+            .serverChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .serverChannelOption(.backlog, value: Int32(context.settings.backlog))
             .serverChannelOption(.maxMessagesPerRead, value: UInt(acceptLimit))
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelOption(.autoRead, value: context.settings.acceptsAtOnce)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
+                    KeepAlive.prepare(listener: channel)
                     let handler = AcceptPause {
                         context.connectionLimit.failedAccepts.wrappingAdd(1, ordering: .relaxed)
                     }
                     try channel.pipeline.syncOperations.addHandler(handler)
                 }
             }
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            // The replies to the last requests of a client that closes are not written yet.
-            .childChannelOption(.allowRemoteHalfClosure, value: true)
-            .childChannelOption(
-                .writeBufferWaterMark, value: .init(low: pause / 4, high: pause)
-            )
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     let thread = threads.first { $0.eventLoop === channel.eventLoop }!
@@ -270,10 +266,7 @@ package final class RESPServer: Sendable {
         _ socket: NIOBSDSocket.Handle, _ context: ServerContext, _ thread: IOThread,
         _ kind: PortKind
     ) {
-        let pause = context.settings.outputPauseBytes
         _ = ClientBootstrap(group: thread.eventLoop)
-            .channelOption(.allowRemoteHalfClosure, value: true)
-            .channelOption(.writeBufferWaterMark, value: .init(low: pause / 4, high: pause))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture { try accept(channel, context, thread, kind) }
             }
@@ -285,6 +278,12 @@ package final class RESPServer: Sendable {
     ) throws {
         let statistics = context.statistics
         statistics.connectionsReceived.wrappingAdd(1, ordering: .relaxed)
+        // These are set here, because an option of the bootstrap costs several futures.
+        let options = channel.syncOptions
+        let pause = context.settings.outputPauseBytes
+        // The replies to the last requests of a client that closes are not written yet.
+        try options?.setOption(.allowRemoteHalfClosure, value: true)
+        try options?.setOption(.writeBufferWaterMark, value: .init(low: pause / 4, high: pause))
         let pipeline = channel.pipeline.syncOperations
         if kind.sentinel?.refusesClients(of: context) == true {
             return try pipeline.addHandler(RefusedConnection())
@@ -294,7 +293,7 @@ package final class RESPServer: Sendable {
                 TLSHandler(accepting: channel, tls) { thread.waits.resumeLater($0) })
         } else {
             // Each read would get a turn of its own. TLS passes all reads of a poll on as one.
-            try channel.syncOptions?.setOption(.maxMessagesPerRead, value: 1)
+            try options?.setOption(.maxMessagesPerRead, value: 1)
         }
         let registry = context.registry
         let now = NodeClock.now()
@@ -310,7 +309,7 @@ package final class RESPServer: Sendable {
         guard let info else {
             return try pipeline.addHandler(SurplusConnection(context, thread: thread, kind: kind))
         }
-        context.keepAlive.apply(to: channel)
+        context.keepAlive.apply(toAccepted: channel)
         try pipeline.addHandler(RESPConnection(context, info: info, thread: thread))
     }
 }
