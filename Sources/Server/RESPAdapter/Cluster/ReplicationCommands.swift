@@ -33,6 +33,8 @@ enum ReplicationCommands {
         let deadline = try Self.deadline(of: request, client)
         // A transaction waits for nobody, and its own writes are not on their way yet.
         guard !client.isInExec, !client.mayHaveLostWrite else { return reply.integer(0) }
+        // Some clients send `WAIT` behind each write, with the number of replicas that they know.
+        if count <= 0, request.server.service.replicas.hasNoLinks { return reply.integer(0) }
         client.block(
             on: PendingReply { .copies(await $0.replicas.wait(for: count, until: deadline)) })
     }
