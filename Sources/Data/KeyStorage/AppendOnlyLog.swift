@@ -45,6 +45,7 @@ package struct AppendOnlyLog<Storage: Disk> {
         fileprivate let through: UInt64
         fileprivate let checkpoint: KeyCheckpoint?
         fileprivate let flushesCheckpoint: Bool
+        fileprivate let hasCheckpointFile: Bool
         /// The stream's offset that is safe when the flush is done.
         package let offset: UInt64
     }
@@ -83,6 +84,8 @@ package struct AppendOnlyLog<Storage: Disk> {
     private var isCheckpointDirty: Bool
     /// Whether a checkpoint was ever on stable storage.
     private let hasCheckpoint: Bool
+    /// Whether the file was there when recovery ended.
+    private let hasCheckpointFile: Bool
     /// A lost checkpoint is not replaced before the log has the position that records the loss.
     private var withholdsCheckpoint: Bool
     private var prepared: PreparedSpace
@@ -104,6 +107,7 @@ package struct AppendOnlyLog<Storage: Disk> {
         position = found.position
         hasPeers = found.hasPeers
         self.hasCheckpoint = hasCheckpoint
+        hasCheckpointFile = hasCheckpoint && !found.isCheckpointLost
         withholdsCheckpoint = found.isCheckpointLost
         // Recovery has flushed all records.
         isCheckpointDirty = found.checkpoint?.flushed ?? 0 < found.nextNumber - 1
@@ -291,7 +295,7 @@ package struct AppendOnlyLog<Storage: Disk> {
 
     /// The work of the next flush; nil when there is none.
     ///
-    /// - Parameter withCheckpoint: Whether the checkpoint is flushed too. That doubles the time.
+    /// - Parameter withCheckpoint: Whether the checkpoint is to be flushed afterwards.
     package mutating func beginFlush(withCheckpoint: Bool = true) -> Flush? {
         guard !dirty.isEmpty || hasObsoleteFiles || withCheckpoint && isCheckpointDirty else {
             return nil
@@ -309,11 +313,19 @@ package struct AppendOnlyLog<Storage: Disk> {
         return Flush(
             files: dirty, hasNewNames: hasNewNames, through: nextNumber - 1,
             checkpoint: withholdsCheckpoint ? nil : checkpoint,
-            flushesCheckpoint: withCheckpoint, offset: offset)
+            flushesCheckpoint: withCheckpoint, hasCheckpointFile: hasCheckpointFile, offset: offset)
     }
 
     /// Waits for the disk. May run while others write. After an error the process must end.
-    package static func carryOut(_ flush: Flush, on disk: Storage) throws(AppendOnlyLogError) {
+    ///
+    /// The checkpoint is written here, before any reply leaves. If the process were killed between
+    /// the reply and that write, damage to acknowledged records could pass for a torn end.
+    ///
+    /// - Returns: Whether the caller has to flush the checkpoint. No reply waits for that.
+    @discardableResult
+    package static func carryOut(_ flush: Flush, on disk: Storage) throws(AppendOnlyLogError)
+        -> Bool
+    {
         try onDisk { () throws(DiskError) in
             for file in flush.files {
                 if Mutant.keysNotFlushed.isPlanted { continue }
@@ -321,11 +333,16 @@ package struct AppendOnlyLog<Storage: Disk> {
             }
             if flush.hasNewNames { try disk.flushDirectory() }
         }
+        guard let checkpoint = flush.checkpoint else { return false }
         do throws(AppendOnlyLogError) {
-            try flush.checkpoint?.write(to: disk, flushing: flush.flushesCheckpoint)
+            // The periodic flush checks that nobody has removed the file.
+            let exists = flush.hasCheckpointFile && !flush.flushesCheckpoint
+            try checkpoint.write(to: disk, flushing: false, exists: exists)
+            return flush.flushesCheckpoint
         } catch {
             // The former checkpoint is still true.
             guard error.isRetryable else { throw error }
+            return false
         }
     }
 

@@ -21,6 +21,8 @@ package protocol AppendOnlyLogHost: AnyObject, StoreDisk, SpillDisk {
     func publish(_ state: KeyDiskState, after old: KeyDiskState)
     /// Has the disk's thread call ``beginFlush()`` and then ``complete(_:)``.
     func scheduleFlush()
+    /// Has ``flushCheckpoint()`` called soon, where no reply waits for it.
+    func scheduleCheckpointFlush()
     /// Passes the call on to the store's keyspace. Never called under the lock.
     func saveOrphans(hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool)
     /// Reports that files were set aside under this name, so that operators learn of them.
@@ -95,6 +97,9 @@ extension AppendOnlyLogHost {
 
     // MARK: The disk's thread
 
+    /// Whether ``beginFlush()`` has been asked for.
+    package var isFlushWanted: Bool { withWriter { $0.wantsFlush } }
+
     /// - Returns: Nil if there is nothing to flush.
     package func beginFlush() -> AppendOnlyLogWriter<Storage>.Flush? {
         withWriter { $0.beginFlush() }
@@ -104,9 +109,14 @@ extension AppendOnlyLogHost {
     /// the process, because the kernel may have dropped what was written.
     package func complete(_ flush: AppendOnlyLogWriter<Storage>.Flush) {
         do throws(AppendOnlyLogError) {
-            try AppendOnlyLog.carryOut(flush.log, on: disk)
+            let isCheckpointDue = try AppendOnlyLog.carryOut(flush.log, on: disk)
             let obsolete = update { $0.endFlush(flush) }
-            guard !obsolete.isEmpty else { return }
+            guard !obsolete.isEmpty else {
+                if isCheckpointDue { scheduleCheckpointFlush() }
+                return
+            }
+            // The next flush waits for the removal anyway.
+            if isCheckpointDue { try KeyCheckpoint.flush(on: disk) }
             try AppendOnlyLog.remove(obsolete, from: disk)
             if let id = obsolete.setAside { didSetAside(id) }
         } catch {
@@ -118,6 +128,16 @@ extension AppendOnlyLogHost {
             writer.checkSpace(keyByteCount: count)
         }
         write(isRetry: true)
+    }
+
+    /// Any thread may call this, also during a flush of the log.
+    package func flushCheckpoint() {
+        do throws(AppendOnlyLogError) {
+            try KeyCheckpoint.flush(on: disk)
+        } catch {
+            // The former checkpoint is still true.
+            if !error.isRetryable { fail("cannot fsync the append-only log: \(error)") }
+        }
     }
 
     /// Writes zeros ahead of the records, if they are due. Call it when a flush has released its

@@ -49,11 +49,10 @@ package struct KeyDiskState: Hashable, Sendable {
 
     /// Whether the data thread has work now.
     ///
-    /// - Parameter isReplica: Whether it acknowledges effects to a primary.
-    package func wakesDataThread(after old: KeyDiskState, isReplica: @autoclosure () -> Bool)
-        -> Bool
-    {
-        flushed != old.flushed && (flushesFirst && isReplica() || old.flushed < awaited)
+    /// - Parameter acknowledge: Acknowledges flushed bytes of the journal to a primary, if there is
+    ///   one. It returns false if the data thread has to do that.
+    package func wakesDataThread(after old: KeyDiskState, acknowledge: (UInt64) -> Bool) -> Bool {
+        flushed != old.flushed && (flushesFirst && !acknowledge(flushed) || old.flushed < awaited)
             || mayRewrite && !old.mayRewrite || admission.isStalled != old.admission.isStalled
             || admission.delaysWrites != old.admission.delaysWrites
     }

@@ -47,15 +47,21 @@ struct KeyCheckpoint: Hashable, Sendable {
         return checkpoint.bytes == bytes ? checkpoint : nil
     }
 
-    func write(to disk: some Disk, flushing: Bool) throws(AppendOnlyLogError) {
+    /// - Parameter exists: Whether the file is known to exist, which saves a system call.
+    func write(to disk: some Disk, flushing: Bool, exists: Bool = false) throws(AppendOnlyLogError)
+    {
         try onDisk { () throws(DiskError) in
-            let isNew = try disk.byteCount(of: Self.name) == nil
-            if isNew {
+            if !exists, try disk.byteCount(of: Self.name) == nil {
                 try disk.create(Self.name)
                 try disk.flushDirectory()
             }
             try disk.write(bytes, to: Self.name, at: 0)
-            if flushing { try disk.flush(Self.name) }
         }
+        if flushing { try Self.flush(on: disk) }
+    }
+
+    /// May run while the file is overwritten, because the old and the new content are both true.
+    static func flush(on disk: some Disk) throws(AppendOnlyLogError) {
+        try onDisk { () throws(DiskError) in try disk.flush(name) }
     }
 }

@@ -38,6 +38,9 @@ package struct ReplicaFeeds: Sendable {
     /// Called with the offset up to which all feeds have sent the stream; `max` without a feed.
     package var onProgress: @Sendable (UInt64) -> Void = { _ in }
 
+    /// On a replica, what the thread of the append-only log sends to the primary.
+    var acknowledgements: DelegatedAcknowledgements?
+
     package init() {}
 
     /// Sends everything up to the present end of the stream.

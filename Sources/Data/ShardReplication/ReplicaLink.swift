@@ -31,6 +31,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     /// Whether a full copy may replace this replica's data. False during a failover, because that
     /// data may be the best that is left.
     var acceptsCopy = true
+    /// Whether another thread sends the acknowledgements (``DelegatedAcknowledgements``).
+    var isLent = false
     private var input = LinkInput()
     /// The received bytes of an incomplete command or transaction.
     private var unit: [UInt8] = []
@@ -228,11 +230,20 @@ package struct ReplicaLink: Identifiable, Sendable {
     private mutating func acknowledge<Partitions, Log>(
         for store: ReplicatedStore<Partitions, Log>, at now: Instant
     ) {
-        output.add(
-            .acknowledgement(
-                progress.offset, isComplete: progress.isComplete, hasRoom: store.hasRoom,
-                persistence: store.persistence))
+        output.add(progress.acknowledgement(hasRoom: store.hasRoom, persistence: store.persistence))
         acknowledged = now
+        if progress.isAllKept { wantsAnswer = false }
+    }
+
+    /// The progress whose acknowledgement the primary waits for; nil if there is none, or if other
+    /// output has to go first.
+    var awaitedProgress: KeptProgress? {
+        phase == .following && wantsAnswer && !progress.isAllKept && output.isEmpty ? progress : nil
+    }
+
+    /// Another thread has acknowledged the writes in so many bytes of the journal.
+    mutating func noteAcknowledged(through kept: UInt64) {
+        progress.keep(through: kept)
         if progress.isAllKept { wantsAnswer = false }
     }
 }
@@ -240,7 +251,7 @@ package struct ReplicaLink: Identifiable, Sendable {
 /// The offset that a replica may acknowledge (see "Replicas and failover" in
 /// ShardReplication/DESIGN.md). The store may be ahead of its disk, and the primary relies on each
 /// acknowledgement.
-private struct KeptProgress: Sendable {
+struct KeptProgress: Sendable {
     private struct Step {
         let offset: UInt64
         let isComplete: Bool
@@ -258,6 +269,10 @@ private struct KeptProgress: Sendable {
     private var steps: [Step] = []
 
     var isAllKept: Bool { steps.isEmpty }
+
+    func acknowledgement(hasRoom: Bool, persistence: PersistenceMode) -> LinkMessage {
+        .acknowledgement(offset, isComplete: isComplete, hasRoom: hasRoom, persistence: persistence)
+    }
 
     mutating func begin(at offset: UInt64, isComplete: Bool) {
         self.offset = offset

@@ -278,6 +278,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 if let heard = primary?.heard, heard.duration(to: now) > settings.silenceLimit {
                     throw .silent(settings.silenceLimit)
                 }
+                recallAcknowledgements()
                 let givenUp = primary?.givenUp ?? 0
                 defer { totals.givenUpBytes += (primary?.givenUp ?? givenUp) - givenUp }
                 let offset = store.offset
@@ -338,6 +339,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         _ id: LinkID, into output: inout [UInt8], limit: Int, at now: Instant
     ) {
         if primary?.id == id {
+            recallAcknowledgements()
             output += primary?.takeOutput(kept: store.kept) ?? []
         } else if let index = replicas.firstIndex(where: { $0.id == id && !$0.isLent }) {
             do throws(LinkEnd) {
@@ -351,13 +353,17 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Call this when the disk may have persisted more writes. A replica then acknowledges them if
     /// its primary is waiting.
-    package func diskHasMore(at now: Instant) { primary?.answer(store, at: now) }
+    package func diskHasMore(at now: Instant) {
+        recallAcknowledgements()
+        primary?.answer(store, at: now)
+    }
 
     private func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {
         var farewell: [UInt8] = []
         if let link = primary, link.id == id {
             if reason == .primaryLostKeys { hasPrimaryLostKeys = true }
             if reason != .roleChanged { planRetry(after: link, at: now) }
+            recallAcknowledgements()
             primary = nil
             note(EndedLink(node: link.primary, end: reason, time: now))
         } else if let index = replicas.firstIndex(where: { $0.id == id }) {
@@ -405,6 +411,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
         for index in replicas.indices { replicas[index].spill(from: store) }
         withLinks { for index in $0.indices { $0[index].output.isHeartbeatDue = true } }
+        recallAcknowledgements()
         primary?.acknowledge(store, every: settings.heartbeatInterval, at: now)
         verification?.loseSilent(at: now)
         continueDigests(at: now)

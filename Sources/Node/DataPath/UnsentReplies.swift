@@ -21,7 +21,7 @@ package struct UnsentReplies {
     package var lease: ReplyLease?
     /// Whether one of the replies acknowledges a write.
     package var acknowledgesWrite: Bool
-    /// The end offset of the replication stream when the last reply was composed.
+    /// The end of the last effect that one of the replies depends on.
     package var offset: UInt64
 
     package init(lease: ReplyLease? = nil, acknowledgesWrite: Bool = false, offset: UInt64 = 0) {
@@ -38,14 +38,17 @@ package struct UnsentReplies {
     /// when it resumes (see "Leases" in ClusterEngine/DESIGN.md).
     ///
     /// - Parameters:
-    ///   - isCommitted: Whether the kernel has all effects so far, or there is no disk.
+    ///   - isCommitted: Whether the kernel has all effects so far, or there is no disk. It is not
+    ///     asked if the replies' effects are flushed, so that later ones can wait for their group.
     ///   - clock: Reads the lease clock.
     ///   - refreshedGate: Called when the lease has ended, to see if it was renewed.
     package mutating func release(
-        after effects: EffectProgress, isCommitted: Bool, clock: () -> Instant,
+        after effects: EffectProgress, isCommitted: @autoclosure () -> Bool, clock: () -> Instant,
         refreshedGate: () -> ServingGate
     ) -> Verdict {
-        guard isCommitted || !acknowledgesWrite else { return .close }
+        guard effects.isFlushed(through: offset) || isCommitted() || !acknowledgesWrite else {
+            return .close
+        }
         acknowledgesWrite = false
         guard let lease = lease.take() else { return .send }
         if Mutant.repliesBeforeEffects.isPlanted { offset = 0 }

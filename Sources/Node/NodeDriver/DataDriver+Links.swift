@@ -87,6 +87,7 @@ extension DataDriver {
             }
             replicator.receive(rest, on: link.id, at: heard)
             admitReplicas(at: now)
+            return step(at: now, mayDeferCommit: replicator.assignment?.isPrimary == true)
         case .migration:
             // A new shard should write its first timestamp for point-in-time recovery while it is
             // still empty, so before any migrated keys arrive.
@@ -125,10 +126,12 @@ extension DataDriver {
 
     /// Writes to the replicas that are behind or in a full sync. A link that has caught up is lent
     /// to the I/O threads, which then write to it directly.
-    func writeToReplicas(at now: Instant) {
+    ///
+    /// - Parameter isCommitDeferred: Whether the lent links get the latest writes with their group.
+    func writeToReplicas(at now: Instant, isCommitDeferred: Bool) {
         guard !replicator.replicas.isEmpty else { return }
         replicator.hasWaitingWrites = areReplicasAwaited
-        feedReplicas()
+        if !isCommitDeferred { feedReplicas() }
         for id in replicator.replicas.compactMap({ $0.isLent ? nil : $0.id }) {
             let link = DataLink(.replication, id)
             write(to: link, at: now)
@@ -137,6 +140,13 @@ extension DataDriver {
             replicator.lend(id, through: outlet)
             feedReplicas()
         }
+    }
+
+    /// Whether a step may leave the latest writes to the next flush. Only clients' writes wait for
+    /// their group: callers and migrations do not, nor does a change of what the replicas are asked.
+    func defersCommit() -> Bool {
+        waiters.isEmpty && !mover.isBusy && !keyMover.isBusy
+            && replicator.hasWaitingWrites == areReplicasAwaited && replies.effects.defersCommit()
     }
 
     /// Whether the link is at most one chunk behind. Requiring no lag at all would never succeed
@@ -170,7 +180,9 @@ extension DataDriver {
         let hasRoom = replicator.isPaused || needsCopy || !store.isCongested
         ports.setReading(hasRoom && postponed.hasRoom, on: link)
         replicator.diskHasMore(at: now)
+        ports.takeBack(link)
         write(to: link, at: now)
+        replicator.delegateAcknowledgements { ports.lend(link) }
     }
 
     func writeToMigrations(at now: Instant) {

@@ -263,7 +263,10 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Does the work that is pending after an event: releases replies, writes to other nodes and to
     /// the disk, answers callers and sets the timer. If one of these writes calls back into the
     /// driver, the loop runs once more instead of recursing.
-    func step(at now: Instant) {
+    ///
+    /// - Parameter mayDeferCommit: True after a replica's message. An acknowledgement arrives while
+    ///   the next group of writes forms, and must not split it.
+    func step(at now: Instant, mayDeferCommit: Bool = false) {
         guard isTakingInput else { return takeInput(at: now) { step(at: now) } }
         isStepDue = true
         guard !isStepping, !isStopped else { return }
@@ -271,6 +274,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         writeMark(at: now)
         runKeyJobs(at: now)
         runRestores(at: now)
+        var mayDeferCommit = mayDeferCommit
         while isStepDue {
             isStepDue = false
             if store.isSwitchingFlushes { continueFlushSwitch() }
@@ -284,11 +288,12 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             reportKeyJobs()
             answerSecured(at: now)
             if movesKeys { writeToMigrations(at: now) }
-            writeToReplicas(at: now)
+            let isCommitDeferred = exchange(&mayDeferCommit, with: false) && defersCommit()
+            writeToReplicas(at: now, isCommitDeferred: isCommitDeferred)
             limitWriters(at: now)
             // A replica hands its writes to the append-only log before it acknowledges them,
             // because the primary relies on that.
-            ports.disk?.commit()
+            if !isCommitDeferred { ports.disk?.commit() }
             writeToPrimary(at: now)
             if carryOutActions() { isStepDue = true }
         }

@@ -35,7 +35,7 @@ package protocol DataPorts: AnyObject {
     /// Whether the connection is open and can accept more bytes.
     func isWritable(_ link: DataLink) -> Bool
     func send(_ bytes: [UInt8], on link: DataLink)
-    /// Lets other threads write to a link that a replica has opened.
+    /// Lets other threads write to a link between a primary and its replica.
     ///
     /// - Returns: Nil while the kernel has not accepted all earlier bytes. Once it has,
     ///   ``DataDriver`` is notified that the link is writable.

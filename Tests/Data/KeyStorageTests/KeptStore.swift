@@ -112,6 +112,7 @@ final class KeptStore: AppendOnlyLogHost, FlushControl {
 
     func publish(_ state: KeyDiskState, after old: KeyDiskState) {}
     func scheduleFlush() {}
+    func scheduleCheckpointFlush() { flushCheckpoint() }
     func didSetAside(_ id: SetAsideID) {}
     func fail(_ message: String) { failure = message }
 

@@ -38,6 +38,7 @@ package final class EffectProgress: Sendable {
     private let listeners = Mutex<[@Sendable () -> Void]>([])
     private let sent = Atomic<UInt64>(unlimited)
     private let sender = Mutex(Sender())
+    let groupCommit = Mutex(GroupCommit())
     /// The written offset. Every write changes it, so it is padded to a cache line of its own, to
     /// avoid false sharing with the fields that each reply reads.
     private let written = Counter()
@@ -90,6 +91,17 @@ package final class EffectProgress: Sendable {
     /// The offset up to which this node's disk has the writes. It is one limit of ``safeOffset``.
     package var flushedOffset: UInt64 { flushed.load(ordering: .relaxed) }
 
+    /// Whether this node's disk is known to have the writes up to `offset`. It is always false if
+    /// no reply waits for the disk.
+    @inline(__always)
+    func isFlushed(through offset: UInt64) -> Bool {
+        let flushed = flushedOffset
+        return flushed != Self.unlimited && offset <= flushed
+    }
+
+    /// Whether replies wait for more than the disk.
+    var awaitsReplicas: Bool { safe.load(ordering: .relaxed) != Self.unlimited }
+
     /// The writes that the disk has room for.
     package var diskAdmission: DiskAdmission {
         DiskAdmission(rawValue: admission.load(ordering: .relaxed))
@@ -133,7 +145,7 @@ package final class EffectProgress: Sendable {
     package func sendAll() { send(through: writtenOffset) }
 
     @inline(never)
-    private func sendUnsent() { sender.withLock { $0.send }() }
+    func sendUnsent() { sender.withLock { $0.send }() }
 
     /// Installs the function that ``send(through:)`` uses. It must hand all effects so far to the
     /// kernel, and call ``noteSent(through:)``.
@@ -196,13 +208,15 @@ package final class EffectProgress: Sendable {
     }
 
     private func release(through offset: UInt64, abandoningAfter last: UInt64, _ known: Hold?) {
-        let isCurrent = hold.withLock { hold in
+        let mayRelease = hold.withLock { hold in
             guard known == nil || known == hold else { return false }
             abandoned.store(last, ordering: .releasing)
-            safe.store(offset, ordering: .sequentiallyConsistent)
-            return true
+            let old = safe.exchange(offset, ordering: .sequentiallyConsistent)
+            // While the disk is behind, its flush notifies the listeners.
+            let flushed = flushed.load(ordering: .sequentiallyConsistent)
+            return flushed == Self.unlimited || flushed > min(old, offset) || last != Self.unlimited
         }
-        if isCurrent { notifyListeners() }
+        if mayRelease { notifyListeners() }
     }
 
     /// Releases the replies up to `offset` in a handover, although this node has stopped serving.
@@ -214,8 +228,9 @@ package final class EffectProgress: Sendable {
 
     /// The disk has the effects up to `offset`. Until the first call nobody waits for it.
     package func flush(through offset: UInt64) {
-        flushed.store(offset, ordering: .sequentiallyConsistent)
-        notifyListeners()
+        let old = flushed.exchange(offset, ordering: .sequentiallyConsistent)
+        // While the replicas are behind, their acknowledgement notifies the listeners.
+        if safe.load(ordering: .sequentiallyConsistent) > min(old, offset) { notifyListeners() }
     }
 
     /// Whether the keys are being read from the disk, so that none can be served.
@@ -263,7 +278,7 @@ package final class EffectProgress: Sendable {
         for listener in listeners.withLock({ $0 }) { listener() }
     }
 
-    /// Calls `listener` after each release, on the thread of the writer.
+    /// Calls `listener` after each release that may let a reply leave, on the writer's thread.
     package func onRelease(_ listener: @escaping @Sendable () -> Void) {
         listeners.withLock { $0.append(listener) }
     }

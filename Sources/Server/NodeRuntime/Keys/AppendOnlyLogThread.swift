@@ -27,8 +27,9 @@ protocol KeyDisk: KeyPersistence, StoreDisk, KeyDiskPort {
 
 /// The lock, the thread and the timer of a node's ``AppendOnlyLogWriter``.
 ///
-/// The thread that executes writes hands their effects to the kernel, in one call for all commands
-/// of a turn. `loop` is a thread of its own that waits for the device.
+/// One thread waits for the device, and sleeps on a semaphore in between. It also commits the writes
+/// that other threads have left to it (`GroupCommit`). `loop` is a second thread, for the work that
+/// no reply should wait for: the timer, the flush of the checkpoint and the set-aside files.
 final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLogHost {
     /// The other parts of the node.
     struct Ports: Sendable {
@@ -66,7 +67,7 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     private let writeBegan = Atomic<Int64>(0)
     /// The same for a flush.
     private let flushBegan = Atomic<Int64>(0)
-    private let isFlushPlanned = Atomic<Bool>(false)
+    private let flusher = FlushThread()
     /// The last estimate of a new base.
     private let knownKeyByteCount = Atomic<Int>(0)
     private let lastSetAside = Mutex<[SetAsideData]>([])
@@ -105,6 +106,7 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     func start() {
         if isFlushingFirst { progress.flush(through: journal.offset) }
         tick()
+        flusher.start(sleepingUntil: { [progress] in progress.flushDeadline }, work: flushIfDue)
         loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
             self.tick()
             // Operators also move such files away by hand.
@@ -113,8 +115,10 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     }
 
     func stop() async -> UInt64 {
-        let lost = try? await loop.submit { self.device.withLock { _ in self.flushForStop() } }
-            .get()
+        let lost = try? await loop.submit { [self] in
+            flusher.stop()
+            return device.withLock { _ in flushForStop() }
+        }.get()
         unsavedOrphans.recordStop()
         try? await group.shutdownGracefully()
         let reader = reading.withLock { exchange(&$0, with: (nil, true)).thread }
@@ -185,8 +189,12 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
         flushesFirst.store(state.flushesFirst, ordering: .releasing)
         isRewriteAllowed.store(state.mayRewrite, ordering: .relaxed)
         progress.admit(state.admission, through: state.admittedOffset)
+        if state.flushed != old.flushed { progress.endFlush(at: NodeClock.now()) }
         if state.replyLimit != old.replyLimit { progress.flush(through: state.replyLimit) }
-        if state.wakesDataThread(after: old, isReplica: ports.isReplica()) { ports.send(.changed) }
+        let wakesDataThread = state.wakesDataThread(after: old) {
+            !ports.isReplica() || journal.acknowledge(flushed: $0)
+        }
+        if wakesDataThread { ports.send(.changed) }
         logChanges(from: old, to: state)
     }
 
@@ -222,14 +230,19 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
         "the remaining disk space is reserved for rewriting the append-only log"
     }
 
-    func scheduleFlush() {
-        guard !isFlushPlanned.exchange(true, ordering: .sequentiallyConsistent) else { return }
-        loop.execute { self.flush() }
+    func scheduleFlush() { flusher.wake() }
+
+    func scheduleCheckpointFlush() {
+        guard isFlushingFirst, !loop.inEventLoop else { return flushCheckpoint() }
+        loop.execute { self.flushCheckpoint() }
     }
 
-    private func flush() {
-        isFlushPlanned.store(false, ordering: .sequentiallyConsistent)
+    @Sendable private func flushIfDue() {
+        let isDue = progress.flushDeadline.map { $0 <= NodeClock.now() } ?? false
+        guard isDue || isFlushWanted else { return }
         device.withLock { _ in
+            progress.beginFlush(at: NodeClock.now()) { commit() }
+            defer { progress.endFlush(at: NodeClock.now()) }
             guard let flush = beginFlush() else { return }
             flushBegan.store(NodeClock.now().nanoseconds, ordering: .relaxed)
             complete(flush)
@@ -367,7 +380,8 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
         _ work: @escaping @Sendable () throws -> Value
     ) async throws(ClusterError) -> Value {
         do {
-            return try await loop.submit(work).get()
+            // A flush may be renaming files to set them aside.
+            return try await loop.submit { try self.device.withLock { _ in try work() } }.get()
         } catch {
             throw .internal("cannot access the append-only log: \(error)")
         }

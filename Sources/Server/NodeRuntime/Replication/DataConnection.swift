@@ -137,8 +137,9 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
         socket?.flush()
     }
 
-    /// The descriptor that other threads write to; nil if the link was never lent.
-    var lentSocket: NIOBSDSocket.Handle? { outlet.socket }
+    /// The descriptor on which other threads send writes to a replica; nil if the link was never
+    /// lent, and on the replica's side.
+    var lentSocket: NIOBSDSocket.Handle? { isAccepted ? outlet.socket : nil }
 
     /// - Returns: Nil unless the kernel has taken all earlier bytes. The owner then hears that the
     ///   link has become writable when it has.

@@ -138,7 +138,7 @@ extension DataLoop: DataPorts {
     func lend(_ link: DataLink) -> (any LinkOutlet)? {
         let isFirst = connections[link]?.lentSocket == nil
         guard let outlet = connections[link]?.lend() else { return nil }
-        if isFirst { entrustSockets() }
+        if isFirst, connections[link]?.lentSocket != nil { entrustSockets() }
         return outlet
     }
 

@@ -39,6 +39,7 @@ struct OutboundState {
     private(set) var writeLease: ReplyLease?
 
     var hasHeldReplies: Bool { heldCount > 0 }
+    var holdsOneReply: Bool { heldCount == 1 }
     var isAnnouncing: Bool { if case .done = announcement { false } else { true } }
     /// Whether no reply waits for the lease, the disk, replicas or other nodes.
     var isIdle: Bool { !hasHeldReplies && unsent.lease == nil && !isAnnouncing }
@@ -68,7 +69,7 @@ struct OutboundState {
     /// Replies that depend on the effects up to `offset` are written. The first lease counts.
     @inline(__always)
     mutating func write(through offset: UInt64, under lease: ReplyLease?, isOfWrite: Bool) {
-        unsent.offset = offset
+        unsent.offset = max(unsent.offset, offset)
         if unsent.lease == nil { unsent.lease = lease }
         if isOfWrite { unsent.acknowledgesWrite = true }
     }
@@ -78,6 +79,7 @@ struct OutboundState {
     mutating func takeUnsent() -> UnsentReplies {
         let taken = unsent
         unsent.lease = nil
+        unsent.offset = 0
         unsent.acknowledgesWrite = false
         return taken
     }

@@ -52,7 +52,7 @@ extension RESPConnection {
         }
         if thread.dependencies.hasKeys {
             outbound.write(
-                through: effects.writtenOffset, under: thread.dependencies.lease,
+                through: min(dependency, effects.writtenOffset), under: thread.dependencies.lease,
                 isOfWrite: thread.dependencies.hasWrite)
             thread.dependencies.hasKeys = false
         }
@@ -141,18 +141,18 @@ extension RESPConnection {
         return server.persistence?.commit() != false && socket.isLendable
     }
 
-    /// The effects that the replies depend on are safe.
+    /// The effects up to `offset`, which the replies depend on, are safe.
     ///
     /// - Parameter sentCount: Bytes that another thread has sent.
-    func writeHeld(_ output: ByteBuffer, from sentCount: Int = 0, isOfWrite: Bool) {
+    func writeHeld(
+        _ output: ByteBuffer, from sentCount: Int = 0, through offset: UInt64, isOfWrite: Bool
+    ) {
         endHold(of: output)
         guard context != nil else { return }
         if sentCount < output.readableBytes {
             var rest = output
             rest.moveReaderIndex(forwardBy: sentCount)
-            outbound.write(
-                through: server.serving.effects.writtenOffset, under: thread.dependencies.lease,
-                isOfWrite: isOfWrite)
+            outbound.write(through: offset, under: thread.dependencies.lease, isOfWrite: isOfWrite)
             socket.write(rest)
         }
         thread.flushLater(self)

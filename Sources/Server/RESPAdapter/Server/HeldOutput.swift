@@ -17,6 +17,7 @@ final class HeldOutput: @unchecked Sendable {
     private struct Output {
         let connection: RESPConnection
         let bytes: ByteBuffer
+        let offset: UInt64
         let isOfWrite: Bool
         let heldAt: Instant
     }
@@ -40,6 +41,11 @@ final class HeldOutput: @unchecked Sendable {
     /// NIO may close its own at any time. A client that writes alone uses it for each reply.
     private var duplicate: (client: UInt64, socket: NIOBSDSocket.Handle)?
     private var isCheckDue = false
+    /// The clients that have begun to wait for a write in this turn.
+    private var newWriterCount = 0
+    /// Whether the last turn has left its writes to the next flush. No reply is delegated then,
+    /// because that would commit them.
+    private var isCommitDeferred = false
     /// Whether the next release of effects has to wake the loop.
     private let awaitsRelease = Atomic<Bool>(false)
 
@@ -58,10 +64,22 @@ final class HeldOutput: @unchecked Sendable {
         if let first = replies.first?.condition, offset < first.offset { endDelegation() }
         let needs = connection.thread.dependencies
         let isOfWrite = needs.hasKeys && needs.hasWrite
+        if isOfWrite, connection.outbound.holdsOneReply { newWriterCount += 1 }
         let now = connection.thread.gate.refreshedAt
         replies.hold(
-            Output(connection: connection, bytes: bytes, isOfWrite: isOfWrite, heldAt: now),
+            Output(
+                connection: connection, bytes: bytes, offset: offset, isOfWrite: isOfWrite,
+                heldAt: now),
             until: offset, primarySince: needs.primarySince, at: now)
+    }
+
+    /// Call it at the end of each turn.
+    ///
+    /// - Returns: Whether the thread of the append-only log sends and commits the turn's writes.
+    func defersCommit() -> Bool {
+        isCommitDeferred = effects.defersCommit(addingWriters: newWriterCount)
+        newWriterCount = 0
+        return isCommitDeferred
     }
 
     /// How long the first reply has waited, and what it still needs; nil if none waits.
@@ -100,7 +118,8 @@ final class HeldOutput: @unchecked Sendable {
         while true {
             switch replies.next(marks, thread.gate) {
             case .write(let output):
-                output.connection.writeHeld(output.bytes, isOfWrite: output.isOfWrite)
+                output.connection.writeHeld(
+                    output.bytes, through: output.offset, isOfWrite: output.isOfWrite)
             case .close(let output): output.connection.closeWithoutReply(output.bytes)
             case .wait: return
             }
@@ -108,7 +127,7 @@ final class HeldOutput: @unchecked Sendable {
     }
 
     private func delegateOnlyReply() {
-        guard let (output, condition) = replies.only,
+        guard !isCommitDeferred, let (output, condition) = replies.only,
             output.connection.delegateSend(after: condition.offset)
         else { return }
         let client = output.connection.info.id
@@ -144,7 +163,8 @@ final class HeldOutput: @unchecked Sendable {
     func endDelegation() {
         guard case .sent(let count)? = delegation.withLock({ $0.take() }) else { return }
         let output = replies.removeFirst()
-        output.connection.writeHeld(output.bytes, from: count, isOfWrite: output.isOfWrite)
+        output.connection.writeHeld(
+            output.bytes, from: count, through: output.offset, isOfWrite: output.isOfWrite)
     }
 
     // MARK: Other threads

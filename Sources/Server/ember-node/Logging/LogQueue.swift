@@ -5,6 +5,7 @@ import EmberCluster
 import Glibc
 import HTTPAdapter
 import HostSystem
+import NodeRuntime
 import Synchronization
 
 /// A queue of log lines for standard error.
@@ -34,7 +35,7 @@ final class LogQueue: Sendable {
     let recent = RecentLog()
     private let descriptor: Int32
     private let state = Mutex(State())
-    private let wake = Semaphore()
+    private let wake = WakeSignal()
 
     init(descriptor: Int32 = STDERR_FILENO, format: LogFormat) {
         self.descriptor = descriptor
@@ -80,7 +81,7 @@ final class LogQueue: Sendable {
     private func run() {
         while true {
             let isRepeating = state.withLock { $0.repeatCount > 0 }
-            if !wake.wait(seconds: isRepeating ? Self.repeatInterval : nil) {
+            if !wake.wait(atMost: isRepeating ? .seconds(Self.repeatInterval) : nil) {
                 state.withLock { logRepeats(&$0) }
             }
             while let bytes = take() { write(bytes) }
@@ -138,35 +139,5 @@ final class LogQueue: Sendable {
                 #"{"time":"\#(time)","level":"notice","message":"\#(message)","times":\#(count)}"#
                     .utf8) + [UInt8(ascii: "\n")]
         }
-    }
-}
-
-/// A POSIX semaphore, because a thread can wait for it with a time limit.
-private final class Semaphore: @unchecked Sendable {
-    // `@unchecked`: the functions on a semaphore may be called from any thread.
-    private let pointer = UnsafeMutablePointer<sem_t>.allocate(capacity: 1)
-
-    init() { sem_init(pointer, 0, 0) }
-
-    deinit {
-        sem_destroy(pointer)
-        pointer.deallocate()
-    }
-
-    func post() { sem_post(pointer) }
-
-    /// - Returns: False when the time limit passed first.
-    func wait(seconds: Int?) -> Bool {
-        guard let seconds else {
-            while sem_wait(pointer) != 0 {}
-            return true
-        }
-        var end = timespec()
-        clock_gettime(CLOCK_REALTIME, &end)
-        end.tv_sec += seconds
-        while sem_timedwait(pointer, &end) != 0 {
-            if errno == ETIMEDOUT { return false }
-        }
-        return true
     }
 }

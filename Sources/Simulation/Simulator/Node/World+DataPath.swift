@@ -148,9 +148,13 @@ extension World {
         _ written: WrittenReply, behind dependency: UInt64, since primarySince: Revision,
         at node: SimNode, _ process: SimProcess
     ) {
-        process.keyDisk?.commit()
+        let effects = process.published.effects
+        let defersCommit = effects.defersCommit(addingWriters: written.written == nil ? 0 : 1)
+        if !defersCommit { process.keyDisk?.commit() }
         guard node.process === process else { return answer(written.request, .closed) }
-        if let offset = process.published.effects.unsafeOffset(for: dependency) {
+        if let offset = effects.unsafeOffset(for: dependency) {
+            // The thread's turn ends.
+            if !defersCommit { effects.sendAll() }
             return hold(written, until: offset, since: primarySince, at: node, process)
         }
         visibleWrites?.released(written.shown, by: node, in: self)
@@ -183,7 +187,8 @@ extension World {
     ) -> UnsentReplies.Verdict {
         let effects = process.published.effects
         var unsent = UnsentReplies(
-            lease: lease, acknowledgesWrite: written != nil, offset: effects.writtenOffset)
+            lease: lease, acknowledgesWrite: written != nil,
+            offset: min(written?.offset ?? .max, effects.writtenOffset))
         return unsent.release(
             after: effects, isCommitted: written == nil || process.keyDisk?.commit() != false,
             clock: { node.clock.now(at: time) }
@@ -207,8 +212,6 @@ extension World {
         let reply = composed.reply
         let written = composed.written
         let effects = process.published.effects
-        // The thread's turn ends.
-        effects.sendAll()
         effects.noteWaiting(1)
         process.held.hold(
             HeldReply(

@@ -90,6 +90,7 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
     }
 
     private var process: SimProcess? { world.process(id) }
+    private var now: Instant { Instant(nanoseconds: world.time) }
 
     // MARK: AppendOnlyLogHost
 
@@ -110,14 +111,16 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         guard let process else { return }
         let effects = process.published.effects
         effects.admit(state.admission, through: state.admittedOffset)
+        if state.flushed != old.flushed { effects.endFlush(at: now) }
         if state.replyLimit != old.replyLimit { effects.flush(through: state.replyLimit) }
         if state.flushesFirst != old.flushesFirst {
             world.trace(.disk, node, 8) { "flushes first: \(state.flushesFirst)" }
         }
         let isReplica = process.replicator.assignment?.isPrimary == false
-        if state.wakesDataThread(after: old, isReplica: isReplica) {
-            world.hand(.task(.disk(.changed)), to: process, of: node)
+        let wakesDataThread = state.wakesDataThread(after: old) {
+            !isReplica || journal.acknowledge(flushed: $0)
         }
+        if wakesDataThread { world.hand(.task(.disk(.changed)), to: process, of: node) }
         if state.admission.refusesWrites != old.admission.refusesWrites {
             world.trace(.disk, node, 4) {
                 "key disk refuses writes: \(state.admission.refusesWrites)"
@@ -130,6 +133,8 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         isFlushPlanned = true
         world.schedule(.process(id, .keys(.flush)), at: world.time + 10_000)
     }
+
+    func scheduleCheckpointFlush() { flushCheckpoint() }
 
     func didSetAside(_ id: SetAsideID) { world.trace(.disk, node, 5) { "set aside: \(id)" } }
 
@@ -221,7 +226,14 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
     /// - Returns: Whether the device has got work.
     func startFlush() -> Bool {
         isFlushPlanned = false
-        guard let work = beginFlush() else { return false }
+        guard flush == nil, let effects = process?.published.effects,
+            isFlushWanted || effects.flushDeadline.map({ $0 <= now }) == true
+        else { return false }
+        effects.beginFlush(at: now) { commit() }
+        guard process != nil, let work = beginFlush() else {
+            awaitNextGroup()
+            return false
+        }
         // A stalled writer has not got the latest effects.
         let covers = store.histories == nil ? 0 : admission.isStalled ? flushedTime : world.time
         flush = (work, world.time, covers)
@@ -238,6 +250,15 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         flushedTime = covers
         flushedSizes = flushingSizes
         prepareSpace()
+        awaitNextGroup()
+    }
+
+    /// The thread sleeps until a commit wakes it, or until the next group of writes is due.
+    private func awaitNextGroup() {
+        guard let effects = process?.published.effects else { return }
+        effects.endFlush(at: now)
+        guard let deadline = effects.flushDeadline else { return }
+        world.schedule(.process(id, .keys(.flush)), at: max(world.time, deadline.nanoseconds))
     }
 
     /// When the flush began that is under way.
