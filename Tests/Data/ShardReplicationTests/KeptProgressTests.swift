@@ -64,6 +64,57 @@ import WireCodec
         #expect(primary.replicas.map(\.acknowledged) == [primary.store.offset])
     }
 
+    /// Confined to the thread of its test.
+    private final class Outlet: LinkOutlet, @unchecked Sendable {
+        var sent: [[UInt8]] = []
+        var takesMore = true
+
+        func send(_ bytes: [UInt8]) -> Bool {
+            sent.append(bytes)
+            return takesMore
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func `the thread that flushes acknowledges once, and only what is flushed`(takesMore: Bool)
+        throws
+    {
+        let disk = HeldDisk()
+        let world = shard(disk)
+        let primary = world.nodes[0].replicator
+        let replica = world.nodes[1].replicator
+        replica.store.signature = JournalSignature(
+            JournalWriter(place: .unknown, flushesFirst: true))
+        primary.hasWaitingWrites = true
+        world.nodes[0].send("SET", "key", "1")
+        pass(world)
+        let first = (offset: primary.store.offset, journaled: replica.store.journaled)
+        world.nodes[0].send("SET", "key", "2")
+        pass(world)
+        let outlet = Outlet()
+        outlet.takesMore = takesMore
+        replica.delegateAcknowledgements { outlet }
+        let log = replica.store.log
+        #expect(log.acknowledge(flushed: first.journaled - 1))
+        #expect(outlet.sent.isEmpty)
+        disk.kept = first.journaled
+        // A full connection needs the data thread.
+        #expect(log.acknowledge(flushed: disk.kept) == takesMore)
+        try #require(outlet.sent.count == 1)
+        primary.receive(outlet.sent[0][...], on: primary.replicas[0].id, at: world.now)
+        #expect(primary.replicas.map(\.acknowledged) == [first.offset])
+
+        replica.diskHasMore(at: world.now)
+        var repeated: [UInt8] = []
+        replica.write(try #require(replica.primary).id, into: &repeated, limit: 100, at: world.now)
+        #expect(repeated.isEmpty)
+        disk.kept = .max
+        #expect(!log.acknowledge(flushed: disk.kept))
+        replica.diskHasMore(at: world.now)
+        world.pass(.zero)
+        #expect(primary.replicas.map(\.acknowledged) == [primary.store.offset])
+    }
+
     @Test func `a new link reports nothing that the disk does not have`() {
         let disk = HeldDisk()
         let world = shard(disk)

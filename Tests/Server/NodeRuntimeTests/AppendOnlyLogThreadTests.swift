@@ -199,6 +199,29 @@ import WireCodec
         await store.replication.stop()
     }
 
+    @Test func `no write waits for the flush of the checkpoint`() async throws {
+        let folder = try TemporaryDirectory()
+        let disk = ScriptedDisk(try FileDisk("keys", in: folder))
+        let store = try await Store(on: disk, .always)
+        try await store.lead(as: Boot(epoch: 1, nonce: 1))
+        func write(until isDone: () -> Bool) -> Bool {
+            let end = ContinuousClock.now.advanced(by: .seconds(60))
+            while !isDone(), ContinuousClock.now < end {
+                store.send("SET", "a", "1")
+                store.keyDisk.commit()
+                Thread.sleep(forTimeInterval: 0.01)
+            }
+            return isDone()
+        }
+        disk.flushingCheckpoint.withLock { _ in
+            let isHeld = write { disk.waitingCheckpointCount.load(ordering: .acquiring) > 0 }
+            let offset = store.progress.writtenOffset
+            let isSafe = write { store.progress.safeOffset > offset }
+            #expect(isHeld && isSafe)
+        }
+        await store.replication.stop()
+    }
+
     @Test(arguments: PersistenceStatus.Flushing.allCases)
     func `with always, nothing is kept before the disk has it`(
         flushing: PersistenceStatus.Flushing

@@ -12,6 +12,10 @@ final class ScriptedDisk: Disk, Sendable {
     let flushing = Mutex(())
     /// Flushes that wait for that lock.
     let waitingFlushCount = Atomic<Int>(0)
+    /// Whoever has this lock holds the flushes of the checkpoint.
+    let flushingCheckpoint = Mutex(())
+    /// Flushes that wait for that lock.
+    let waitingCheckpointCount = Atomic<Int>(0)
     /// While it is false, nobody gets to know what is there.
     let isReadable = Atomic<Bool>(true)
     /// How often somebody has asked for the free space.
@@ -35,6 +39,12 @@ final class ScriptedDisk: Disk, Sendable {
     func flush(_ name: String) throws(DiskError) {
         waitingFlushCount.wrappingAdd(1, ordering: .releasing)
         flushing.withLock { _ in _ = waitingFlushCount.wrappingSubtract(1, ordering: .releasing) }
+        if name == "checkpoint" {
+            waitingCheckpointCount.wrappingAdd(1, ordering: .releasing)
+            flushingCheckpoint.withLock { _ in
+                _ = waitingCheckpointCount.wrappingSubtract(1, ordering: .releasing)
+            }
+        }
         try disk.flush(name)
     }
 
