@@ -359,8 +359,10 @@ final class IOThread: @unchecked Sendable {
         }
         // One write to each replica and one to the disk, for all commands of the turn. Replicas
         // come first, so that they work while this thread writes.
-        server.serving.effects.sendAll()
-        commit()
+        if !held.defersCommit() {
+            server.serving.effects.sendAll()
+            commit()
+        }
         held.writeReleased(on: self)
         // Two lists in turn: a connection that flushes may be called back and ask again.
         assert(flushing.isEmpty, "a flush began within a flush")
