@@ -138,6 +138,13 @@ package final class SimDisk: Disk {
 
     // MARK: Faults
 
+    /// Whether a segment of keys has unflushed bytes in the place of flushed ones.
+    var hasUnflushedOverwrite: Bool {
+        names.contains { name, file in
+            name.hasPrefix("keys-") && zip(file.cached, file.durable).contains { $0 != $1 }
+        }
+    }
+
     /// Loses the writes that were not flushed, as a machine does that starts again.
     func losePower(using generator: inout SplitMix64) {
         for change in unflushedChanges where Bool.random(using: &generator) {

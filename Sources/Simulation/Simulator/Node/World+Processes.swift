@@ -157,6 +157,7 @@ extension World {
         }
         if let start = process.startOfLoss(by: ending) { node.keyLosses.append(start...time) }
         if ending == .powerLost {
+            if node.volume.keys.hasUnflushedOverwrite { counters.cutOverwrites += 1 }
             storage.cutPower(of: node.volume)
             node.reboot()
         }

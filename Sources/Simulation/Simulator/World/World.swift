@@ -42,6 +42,8 @@ package struct RunCounters: Hashable, Sendable {
     package var damagedObjects = 0
     /// Copies whose waiting effects were offered to the disk.
     package var spills = 0
+    /// Power cuts that have met unflushed records in the prepared space of a key log.
+    package var cutOverwrites = 0
     /// Operations of clients.
     package var operations = 0
     /// Those of which nobody knows whether they were executed.
