@@ -34,6 +34,8 @@ struct DefragmentationPolicy {
         transfer = (byteCount, now.advanced(by: .seconds(1)))
     }
 
+    var hasRecentTransfer: Bool { transfer.byteCount > 0 }
+
     /// Whether free pages go back at once. Fewer stay for some seconds, because large requests use
     /// them again and would otherwise pay for page faults. While large values come and go, the
     /// buffers for one of them stay too.

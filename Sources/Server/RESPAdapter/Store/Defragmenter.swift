@@ -13,8 +13,10 @@ import Synchronization
 final class Defragmenter: Sendable {
     /// Blocks of one step. Clients of the partition wait meanwhile, for about 50 microseconds.
     private static let stepWorkLimit = 128
-    /// A freed block of this size goes back to the kernel at once, and not with the next check.
-    private static let freeBlockByteLimit = 512 << 20
+    /// A freed block of this size goes back to the kernel at once, and not with the next check. The
+    /// usual limit keeps the peak of a single large value low. The other one saves page faults
+    /// while large values follow each other.
+    private static let freeBlockByteLimit = (usual: 8 << 20, repeated: 512 << 20)
 
     /// Redis' `activedefrag`. Free pages are returned without it too.
     let isEnabled = Atomic(true)
@@ -26,6 +28,8 @@ final class Defragmenter: Sendable {
     let isPurgeRequested = Atomic(false)
     /// The size of the largest request or reply since the last check.
     private let transferByteCount = Atomic(0)
+    /// Large requests and replies since the last pause between them. It stops at about 2.
+    private let transferCount = Atomic(0)
     private let isStopped = Atomic(false)
     private let partitions: LockedPartitions
 
@@ -38,6 +42,11 @@ final class Defragmenter: Sendable {
 
     /// A request or reply of this size has needed buffers, and the next one may need them again.
     func noteTransfer(of byteCount: Int) {
+        if transferCount.load(ordering: .acquiring) < 2,
+            transferCount.add(1, ordering: .acquiring).newValue == 2
+        {
+            ember_allocator_keep_free_blocks(Self.freeBlockByteLimit.repeated)
+        }
         guard byteCount > transferByteCount.load(ordering: .relaxed) else { return }
         transferByteCount.max(byteCount, ordering: .relaxed)
     }
@@ -48,7 +57,6 @@ final class Defragmenter: Sendable {
 
     private func run() {
         ember_allocator_disable_thread_cache()
-        ember_allocator_keep_free_blocks(Self.freeBlockByteLimit)
         var policy = DefragmentationPolicy()
         while !isStopped.load(ordering: .relaxed) {
             let usage = releaseFreePages(&policy)
@@ -65,6 +73,10 @@ final class Defragmenter: Sendable {
     private func releaseFreePages(_ policy: inout DefragmentationPolicy) -> AllocatorUsage {
         policy.noteTransfer(
             of: transferByteCount.exchange(0, ordering: .relaxed), at: NodeClock.now())
+        if !policy.hasRecentTransfer, transferCount.load(ordering: .relaxed) > 0 {
+            ember_allocator_keep_free_blocks(Self.freeBlockByteLimit.usual)
+            transferCount.store(0, ordering: .releasing)
+        }
         let usage = AllocatorUsage.current
         let isRequested = isPurgeRequested.exchange(false, ordering: .relaxed)
         if isRequested || policy.purges(usage) {
