@@ -184,9 +184,12 @@ public struct ReplyWriter: ~Copyable {
     /// A reply of many elements skips the doublings that the last large one has needed.
     @inline(never)
     private mutating func grow(_ needed: Int) {
-        let expected = count > needed ? expectedCapacity : 0
-        expectedCapacity = 0
-        reallocate(capacity: max(capacity * 2, count + needed + needed / 16, expected))
+        var larger = max(capacity * 2, count + needed + needed / 16)
+        if count > needed / 2 {
+            larger = max(larger, expectedCapacity)
+            expectedCapacity = 0
+        }
+        reallocate(capacity: larger)
     }
 
     private mutating func reallocate(capacity newCapacity: Int) {
