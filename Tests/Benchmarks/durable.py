@@ -59,9 +59,9 @@ def rounds_of(load: str, what: str, shards: dict[str, Shard],
     def measure(name: str) -> tuple[float, float]:
         shard = shards[name]
         shard.serve(load, WARM_UP_SECONDS)
-        before = shard.cpu_seconds()
+        before = shard.used_microseconds()
         served = shard.serve(load, options.size(options.milliseconds, 200) / 1e3)
-        return served.rate, 1e6 * (shard.cpu_seconds() - before) / served.requests
+        return served.rate, (shard.used_microseconds() - before) / served.requests
 
     results = in_turn(f"{what}, {load}", options.rounds, shards, measure)
     return ({name: [rate for rate, _ in rounds] for name, rounds in results.items()},

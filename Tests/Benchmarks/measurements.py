@@ -8,6 +8,7 @@ and the exit status is 1. --rounds counts for comparisons of speed; memory and h
 
 import html
 import math
+import pathlib
 import re
 import statistics
 import sys
@@ -26,7 +27,7 @@ FAILURES = {"failovers killed": 20, "failovers cut": 20, "failovers lease": 20,
 # A round of the other two takes minutes, and does not depend on the load of the machine.
 ROUNDS = {**FAILURES, "datatypes memory": 1, "cache": 1}
 # These run once. All others run once for each peer, which they take for redis-server.
-RUN_ONCE = ("replication", *FAILURES)
+RUN_ONCE = ("breadth", "durable", "replication", *FAILURES)
 COLORS = "#6983ff", "#d9822b"
 
 
@@ -48,6 +49,10 @@ class Row(NamedTuple):
     def benchmark(self):
         return self.command.split()[0]
 
+    @property
+    def source(self) -> pathlib.Path:
+        return pathlib.Path(load(self.benchmark).__file__).relative_to(REPOSITORY)
+
     def ratio(self, ours, theirs):
         """Above 1, ember-cluster is better. It is computed from the two numbers that the table
         shows, because a median of the rounds' ratios can contradict them."""
@@ -56,7 +61,39 @@ class Row(NamedTuple):
         return theirs / ours if self.lower_is_better else ours / theirs
 
 
+def durable(title: str, part: str, pattern: str, label: str) -> Row:
+    return Row(title, f"durable {part}", f"{pattern}: requests/s, against (?:unsafe )?PEER", label)
+
+
 ROWS = [
+    durable("**Default settings**, against peers with the same guarantee: `SET` per second, one "
+            "replica, one client", "one-replica", ".*ext4, one client", "durable, one client"),
+    durable("The same with 50 clients", "one-replica", ".*ext4, 50 clients", "durable, 50 clients"),
+    durable("The same with 500 clients", "one-replica", ".*ext4, 500 clients",
+            "durable, 500 clients"),
+    durable("The same with 50 clients, in pipelines of 16", "one-replica", ".*ext4, .*P=16",
+            "durable, pipelines"),
+    durable("Requests per second of 50 clients with 90 % reads", "one-replica", ".*ext4, .*reads",
+            "durable, 90 % reads"),
+    durable("Requests per second of 50 readers beside 5 writers of other keys", "one-replica",
+            ".*ext4, .*writers", "durable, readers and writers"),
+    durable("`SET` per second of one client, if each fsync takes 1 ms longer", "one-replica",
+            ".*slow flush, one client", "slow fsync, one client"),
+    durable("The same with 50 clients", "one-replica", ".*slow flush, 50 clients",
+            "slow fsync, 50 clients"),
+    durable("`SET` per second of 50 clients, with two replicas", "two-replicas",
+            ".*ext4, 50 clients", "durable, two replicas"),
+    durable("The same without a replica", "no-replica", ".*ext4, 50 clients",
+            "durable, no replica"),
+    durable("**Default settings**, against the peers' unsafe defaults: `SET` per second, one "
+            "replica, one client", "price", "default, one client", "against unsafe, one client"),
+    durable("The same with 50 clients", "price", "default, 50 clients",
+            "against unsafe, 50 clients"),
+    durable("The same in pipelines of 16", "price", "default, .*P=16", "against unsafe, pipelines"),
+    durable("**`async`**, against the peers' unsafe defaults: `SET` per second, one replica, one "
+            "client", "price", "async, one client", "async, one client"),
+    durable("The same with 50 clients", "price", "async, 50 clients", "async, 50 clients"),
+    durable("The same in pipelines of 16", "price", "async, .*P=16", "async, pipelines"),
     Row("Crashes of a primary that lost acknowledged writes, out of {0} (`async`, one client)",
         "replication kills", r"one client, loopback: of (\d+)",
         reference=("replication kills", "one client, PEER")),
@@ -66,10 +103,6 @@ ROWS = [
         "sync, clients=1: writes/s(.*), against PEER", "sync, one client"),
     Row("Writes per second with `sync` and `everysec`, 50 clients", "replication sync",
         "sync, clients=50.*PEER", "sync, 50 clients"),
-    Row("`SET` per second with an asynchronous replica", "replication async", "async.*P=1:.*PEER",
-        "async SET"),
-    Row("The same in pipelines of 16", "replication async", "async.*P=16.*PEER",
-        "async SET, pipelines"),
     Row("p99 latency while a replica copies three million keys, ms", "replication copy",
         "copy: p99.*PEER", "p99 during a copy", lower_is_better=True),
     Row("Highest latency during that copy, ms", "replication copy", "copy: longest.*PEER",
@@ -101,14 +134,13 @@ ROWS = [
     Row("The same in pipelines of 16", "ports resp", "GET.*P=16", "GET, pipelines"),
     Row("`SET` per second, without persistence", "ports resp", "SET.*P=1:", "SET"),
     Row("The same in pipelines of 16", "ports resp", "SET.*P=16", "SET, pipelines"),
-    Row("Requests per second in all tests of `redis-benchmark`, pipelines of 16, geometric mean",
-        "datatypes speed", "geometric mean", "redis-benchmark, pipelines"),
+    Row("Processor time of the better peer as a multiple of ours, geometric mean of {0} features",
+        "breadth", r".*geometric mean of (\d+)"),
+    Row("The same for the worst command that an application sends", "breadth", "the worst command"),
     Row("Memory for a string key, bytes", "datatypes memory", "string key", "memory, string key",
         lower_is_better=True),
     Row("Memory for an element, geometric mean of nine kinds of value, bytes", "datatypes memory",
         ".*: bytes", "memory, mean", lower_is_better=True),
-    Row("Calls per second of a rate limiter in Lua", "scripts", ".*P=1:", "Lua"),
-    Row("The same in pipelines of 16", "scripts", ".*P=16", "Lua, pipelines"),
     Row("Messages per second to 100 subscribers", "messages fan-out", "messages/s", "Pub/Sub"),
     Row("Hit rate of an LRU cache at equal resident memory, %", "cache", "allkeys-lru",
         "hit rate, LRU"),
@@ -216,7 +248,7 @@ def markdown(measurements, names):
             each.title, short(each.ours),
             *(short(each.theirs[name]) if name in each.theirs else "" for name in names),
             *(ratio_cell(each.ratio(name)) for name in names),
-            f"[`{each.row.command}`](../../../Tests/Benchmarks/{each.row.benchmark}.py)"])
+            f"[`{each.row.command}`](../../../{each.row.source})"])
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 

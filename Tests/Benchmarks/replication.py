@@ -6,7 +6,6 @@
                failover's record, and `ss -tim` of the replication link just before the kill.
   stopped      the same, with the primary's data thread stopped by ptrace for 2 s before the kill
   namespaces   these two between network namespaces, and not on loopback; it needs root
-  async        SET at 50 connections, P=1 and P=16, by redis-benchmark
   sync         writes that the replica has acknowledged, at one connection and at 50
   copy         a client sends SET and pauses 1 ms while a new replica copies three million keys
   background   the same client during a rewrite, a save, a backup and defragmentation; no peers
@@ -37,9 +36,7 @@ from Tests.System.Support.resp import encode, load, pipelines, request_rate, sen
 from Tests.System.Support.tools import run, valkey_server
 from Tests.System.Support.workloads import Visitor
 
-# Requests of one run, the floor and the aim; by the length of the pipeline.
-ASYNC = {1: (150_000, 0.8, 1.0), 16: (1_000_000, 1.0, 1.4)}
-# The same by the number of connections.
+# Requests of one run, the floor and the aim; by the number of connections.
 SYNC = {1: (20_000, 0.7, 1.2), 50: (100_000, None, None)}
 PYTHON_SECONDS = 2
 COPIED_KEYS, VALUE = 3_000_000, b"v" * 100
@@ -76,20 +73,6 @@ def replicated(options):
 def measure_namespaces(options, table):
     for is_stopped in (False, True):
         measure_kills(options, table, is_stopped, has_hosts=True)
-
-
-def measure_async(options, table):
-    def rate(pipeline, count, name):
-        result = request_rate(pairs[name].primary.port, scaled(options, count), "-t", "set",
-                              pipeline=pipeline)
-        pairs[name].await_stream()
-        return result
-
-    with replicated(options) as pairs:
-        for pipeline, (count, *bars) in ASYNC.items():
-            what = f"async, 50 clients, P={pipeline}: SET/s"
-            rates = in_turn(what, options.rounds, pairs, functools.partial(rate, pipeline, count))
-            compare(table, what, rates, True, *bars)
 
 
 def valkey_benchmark():
@@ -195,5 +178,5 @@ def measure_background(options, table):
 
 BENCHMARK = Benchmark(
     {"kills": measure_kills, "stopped": functools.partial(measure_kills, is_stopped=True),
-     "namespaces": measure_namespaces, "async": measure_async, "sync": measure_sync,
+     "namespaces": measure_namespaces, "sync": measure_sync,
      "copy": measure_copy, "background": measure_background}, rounds=5, kills=200)

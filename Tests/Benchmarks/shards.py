@@ -5,6 +5,7 @@ import pathlib
 import tempfile
 from collections.abc import Iterator
 
+from Tests.Benchmarks.breadth.clock import used_microseconds
 from Tests.Benchmarks.loads import LOADS, Served, fill, serve
 from Tests.System.Support.cluster import Cluster, Group
 from Tests.System.Support.machines import REMOVE_DIRECTORY, LibraryFaults
@@ -48,8 +49,8 @@ class Shard(Group):
     def serve(self, load: str, seconds: float) -> Served:
         return serve(self.primary, LOADS[load], seconds, self.wait_for)
 
-    def cpu_seconds(self) -> float:
-        return sum(server.cpu_seconds() for server in self.nodes)
+    def used_microseconds(self) -> float:
+        return sum(map(used_microseconds, self.nodes))
 
 
 class NodeShard(Shard, Cluster):
