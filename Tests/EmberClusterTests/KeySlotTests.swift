@@ -13,6 +13,18 @@ import Testing
         #expect(Array(key.utf8).withUnsafeBytes { keySlot($0) }.index == slot)
     }
 
+    /// `z` and `|` differ from the braces in one bit.
+    @Test(arguments: ["z", "|", "é"])
+    func `a hash tag is found at every position`(filler: String) {
+        for before in 0..<20 {
+            for length in 1..<20 {
+                let tag = String(repeating: filler, count: length)
+                let key = String(repeating: filler, count: before) + "{\(tag)}{other}"
+                #expect(keySlot(key) == keySlot(bytesWithoutTag: tag), "\(key)")
+            }
+        }
+    }
+
     /// Redis Cluster specification, "Hash tags": key, and the part of it that is hashed.
     @Test(arguments: [
         ("{user1000}.following", "user1000"), ("{user1000}.followers", "user1000"),

@@ -188,6 +188,17 @@ import Testing
 
     // MARK: B42
 
+    @Test func `the limits of an anonymous client hold behind RESET in a pipeline`() async throws {
+        try await withPassword { _, admin in
+            let eleven = ["DEL"] + Array(repeating: "k", count: 10)
+            try await admin.send([eleven, ["RESET"], eleven].map(admin.request).joined())
+            try await admin.expectReply(is: ":0\r\n")
+            try await admin.expectReply(is: "+RESET\r\n")
+            try await admin.expectReply(
+                is: "-ERR Protocol error: unauthenticated multibulk length\r\n")
+        }
+    }
+
     @Test func `an anonymous client sends only small requests`() async throws {
         let long = String(repeating: "x", count: 16_000)
         try await withPassword { cluster, _ in
