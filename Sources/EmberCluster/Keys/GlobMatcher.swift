@@ -58,9 +58,27 @@ package struct GlobMatcher {
                 return true
             }
             guard let last = star, last.text < text.count else { return false }
-            star = (last.pattern, last.text + 1)
             position = last.pattern
-            textPosition = last.text + 1
+            textPosition = Self.nextTry(of: pattern, at: position, in: text, from: last.text + 1)
+            steps &-= textPosition - (last.text + 1)
+            star = (position, textPosition)
+        }
+    }
+
+    /// Skips the bytes of the text at which the pattern behind a `*` fails in its first step.
+    @inline(__always)
+    private static func nextTry(
+        of pattern: UnsafeRawBufferPointer, at position: Int, in text: UnsafeRawBufferPointer,
+        from start: Int
+    ) -> Int {
+        guard position < pattern.count else { return text.count }
+        switch pattern[position] {
+        case UInt8(ascii: "*"), UInt8(ascii: "?"), UInt8(ascii: "["), UInt8(ascii: "\\"):
+            return start
+        case let literal:
+            var next = start
+            while next < text.count, text[next] != literal { next &+= 1 }
+            return next
         }
     }
 

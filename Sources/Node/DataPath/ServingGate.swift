@@ -37,6 +37,8 @@ package struct ServingGate {
     package private(set) var disk = DiskAdmission.unlimited
     /// The size of the largest write request that the disk has room for.
     package private(set) var writeByteLimit = Int.max
+    /// Whether it has room for any write, or the keys are in memory only.
+    package private(set) var isDiskUnlimited = true
     /// Whether the keys are being read from the disk.
     private(set) var isLoading = false
     /// Whether `cluster-allow-reads-when-down` is set, so that a primary serves reads without a
@@ -118,6 +120,7 @@ package struct ServingGate {
         hasDatabases = standalone != nil
         disk = serving.effects.diskAdmission
         writeByteLimit = disk.requestByteLimit
+        isDiskUnlimited = disk.rawValue == DiskAdmission.unlimited.rawValue
         isLoading = serving.effects.isLoading
         readsWhenDown = serving.allowsReadsWhenDown
         refusesCopyReads = serving.refusesCopyReads(at: refreshedAt)

@@ -1,3 +1,4 @@
+import EmberCluster
 import Keyspace
 import Testing
 
@@ -22,5 +23,17 @@ import Testing
         #expect(store.send(["DEL"] + mixed) == ":\(count)\r\n")
         #expect(store.send(["TOUCH"] + keys) == ":0\r\n")
         store.checkInvariants()
+    }
+
+    @Test func `RANDOMKEY draws a slot in proportion to its keys`() {
+        let store = StoreHarness(partitionCount: 1_024)
+        // The slots of these tags are in one partition.
+        let tags = (0...).lazy.map { "{\($0)}" }.filter { keySlot($0).index % 1_024 == 0 }
+        let small = tags.first { _ in true } ?? ""
+        let large = tags.first { keySlot($0) != keySlot(small) } ?? ""
+        for index in 0..<40 { _ = store.send("SET", (index < 10 ? small : large) + "\(index)", "") }
+        let drawn = (0..<2_000).flatMap { _ in bulks(store.send("RANDOMKEY")) }
+        #expect(drawn.count == 2_000)
+        #expect((420...580).contains(drawn.count { $0.hasPrefix(small) }))
     }
 }

@@ -68,7 +68,8 @@ struct ScanOptions {
     private let isOverKeys: Bool
     private var matcher = GlobMatcher()
     private var pattern: UnsafeRawBufferPointer?
-    private var type: UnsafeRawBufferPointer?
+    /// One bit for each ``ValueType`` that is wanted. An unknown name leaves none.
+    private var types = UInt8.max
 
     /// Reads a cursor; writes the error and returns nil when it is none.
     static func cursor(_ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter) -> UInt64? {
@@ -103,7 +104,8 @@ struct ScanOptions {
         if equalsIgnoringCase(option, "match") {
             pattern = value
         } else if isOverKeys, equalsIgnoringCase(option, "type") {
-            type = value
+            let type = ValueType.allCases.first { equalsIgnoringCase(value, $0.name) }
+            types = type.map { 1 << $0.rawValue } ?? 0
         } else if equalsIgnoringCase(option, "count") {
             let asked = try integerArgument(value)
             guard asked >= 1 else { throw .syntax }
@@ -114,8 +116,7 @@ struct ScanOptions {
     }
 
     mutating func allow(_ entry: Entry) -> Bool {
-        if let type, !equalsIgnoringCase(type, entry.type.name) { return false }
-        return matches(entry.key)
+        types &>> entry.type.rawValue & 1 != 0 && matches(entry.key)
     }
 
     mutating func matches(_ name: UnsafeRawBufferPointer) -> Bool {
@@ -177,7 +178,7 @@ extension StorePartition {
             var seen = 0
             let next = contents.tables[tableIndex].scan(from: cursor) { entry in
                 seen += 1
-                guard !isExpired(entry, now: now), options.allow(entry) else { return }
+                guard options.allow(entry), !isExpired(entry, now: now) else { return }
                 reply.bulk(entry.key)
                 written += 1
             }
@@ -249,9 +250,26 @@ extension StorePartition {
         return false
     }
 
+    /// Draws a served table in proportion to its keys, by rejection sampling. That saves a walk
+    /// over all tables, unless they are so uneven that it gives up.
+    private mutating func drawEvenTable() -> Int? {
+        let tableCount = layout.slotsPerPartition
+        let countMax = contents.tableCountMax
+        guard contents.count > tableCount * Int(countMax) / 32 else { return nil }
+        for _ in 0..<64 {
+            let tableIndex = Int(generator.next(upperBound: UInt32(tableCount)))
+            let isTaken = generator.next(upperBound: countMax) < contents.tables[tableIndex].count
+            if isTaken, keeping.isServed(tableIndex) { return tableIndex }
+        }
+        return nil
+    }
+
     private mutating func randomEntry(in slot: HashSlot?) -> Entry? {
         if let slot {
             return contents.tables[layout.tableIndex(of: slot)].random(using: &generator)
+        }
+        if let tableIndex = drawEvenTable() {
+            return contents.tables[tableIndex].random(using: &generator)
         }
         let keyCount = servedKeyCount
         guard keyCount > 0 else { return nil }

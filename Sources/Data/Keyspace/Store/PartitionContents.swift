@@ -19,6 +19,8 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     /// The number of keys that have an expiry time, without dropped ones.
     private(set) var expiringCount = 0
     private(set) var byteCount = 0
+    /// No table has ever had more keys.
+    private(set) var tableCountMax: UInt32 = 0
     /// Tables that no command can reach and that must still be freed. Their keys may still be in
     /// ``expiries``.
     private var dropped: [SlotTable] = []
@@ -119,6 +121,7 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     mutating func insert(_ entry: Entry, into tableIndex: Int) {
         let before = tables[tableIndex].byteCount
         tables[tableIndex].insert(entry)
+        tableCountMax = max(tableCountMax, tables[tableIndex].count)
         byteCount &+= tables[tableIndex].byteCount &- before
         occupied[tableIndex / 64] |= 1 &<< UInt64(tableIndex % 64)
         count &+= 1

@@ -255,7 +255,8 @@ extension RESPConnection {
         thread.timedSlot = slot
         // The usual case of `gate.admit`. A short `RESTORE` can have a large value.
         guard thread.gate.servesAtOnce, thread.gate.routing.isServedHere(slot),
-            !id.isKeyspaceWrite || frame.byteCount < thread.gate.writeByteLimit && !id.mayTakeLong
+            !id.isKeyspaceWrite || thread.gate.isDiskUnlimited
+                || frame.byteCount < thread.gate.writeByteLimit && !id.mayTakeLong
         else { return admitAndExecute(id, frame, at: .slot(slot), into: &reply) }
         var call = makeCall(id, frame, slot, database, thread.gate.writeByteLimit)
         if let route { call.hashedKey = route.firstKey }
@@ -277,7 +278,7 @@ extension RESPConnection {
             id, frame, routing.slot ?? HashSlot(0)!, database, thread.gate.diskByteLimit(for: id))
         call.flushReport = .passUnretained(thread.flushReport)
         // A short write, such as `COPY`, may quickly use up the room on the disk.
-        if id.mayTakeLong && thread.gate.disk != .unlimited || !id.isKeyed {
+        if id.mayTakeLong && !thread.gate.isDiskUnlimited || !id.isKeyed {
             thread.gate.nextRefresh = 0
         }
         // This way is compiled for the locks of the node.
