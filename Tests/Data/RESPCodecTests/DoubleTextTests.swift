@@ -43,6 +43,15 @@ import Testing
         }
     }
 
+    @Test func `a number with few decimal places has the digits of the standard library`() {
+        for step in 1...3_000 as ClosedRange<UInt64> {
+            let digits = (step &* 0x9E37_79B9_7F4A_7C15) >> (14 + step % 40) | 1
+            let value = Double("\(digits)e-\(step % 6 + 1)")!
+            guard value >= 0.001 else { continue }
+            #expect(text(value) == value.description)
+        }
+    }
+
     @Test func `seventeen places are written as printf writes them`() {
         var values = (-55...12).map { Double(sign: .plus, exponent: $0, significand: 1) }
         values += values.flatMap { [$0.nextUp, $0.nextDown] }
