@@ -55,13 +55,19 @@ extension ValuePayload {
 }
 
 extension ValueBuilder {
+    init(_ context: ValueContext, expectedCount: Int) { self.init(context) }
+
     /// Reads a whole value. It must have elements, and no name twice.
     static func decode(
         _ type: RDBType, _ reader: inout RDBReader, _ context: ValueContext
     ) throws(ValuePayloadError) -> StoredValue {
-        var builder = Self(context)
-        try ElementDecoder.read(type, &reader) { element throws(ValuePayloadError) in
-            guard builder.add(element) else { throw .badFormat }
+        var decoder = try ElementDecoder(type, &reader)
+        // A damaged payload may state any count, and must still be refused quickly.
+        var builder = Self(context, expectedCount: min(decoder.unreadPartCount, 1 << 20))
+        while !decoder.isAtEnd {
+            try decoder.readPart(&reader) { element throws(ValuePayloadError) in
+                guard builder.add(element) else { throw .badFormat }
+            }
         }
         guard let value = builder.finish() else { throw .badFormat }
         return value

@@ -90,6 +90,9 @@ enum StoredValue {
 protocol ValueBuilder {
     init(_ context: ValueContext)
 
+    /// - Parameter expectedCount: The caller adds at least so many different elements.
+    init(_ context: ValueContext, expectedCount: Int)
+
     /// Copies the element.
     ///
     /// - Returns: False if the value has an element of this name, and must not have two.

@@ -36,7 +36,8 @@ package struct ElementDecoder {
     package typealias Visitor = (Element) throws(ValuePayloadError) -> Void
 
     private let type: RDBType
-    private var unreadPartCount = 1
+    /// Each part of a set, a hash or a sorted set has at least one element.
+    package private(set) var unreadPartCount = 1
     /// Redis 7.4 and later state the expiry of a field from this time on, counting from 1.
     private var firstExpiry: Int64 = 1
 

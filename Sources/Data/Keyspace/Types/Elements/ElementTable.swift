@@ -58,15 +58,38 @@ struct ElementTable {
 
     // MARK: One element
 
-    @inline(__always)
-    func lookup(_ name: UnsafeRawBufferPointer) -> Lookup {
-        let hash = SipHash.hash(name, seed: seed)
-        let index = bucketIndex(of: hash)
-        return Lookup(
-            hash: hash, bucket: index, position: bucket(index)?.find(name, tag: Self.tag(of: hash)))
+    /// Searches a table. It holds no reference, so reading it from an object counts none. It is
+    /// valid until the table changes or is released.
+    struct Finder {
+        fileprivate let seed: HashSeed
+        fileprivate let pages: UnsafePointer<Page>
+        fileprivate let bucketCount: Int
+
+        @inline(__always)
+        fileprivate func lookup(_ name: UnsafeRawBufferPointer) -> Lookup {
+            let hash = SipHash.hash(name, seed: seed)
+            let index = bucketIndex(of: hash, bucketCount: bucketCount)
+            let bucket = pages[index / bucketsPerPage].buckets[index % bucketsPerPage]
+            return Lookup(
+                hash: hash, bucket: index, position: bucket?.find(name, tag: tag(of: hash)))
+        }
+
+        func value(of name: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
+            lookup(name).value
+        }
     }
 
     @inline(__always)
+    var finder: Finder {
+        let pages = pages.withUnsafeBufferPointer { $0.baseAddress.unsafelyUnwrapped }
+        return Finder(seed: seed, pages: pages, bucketCount: bucketCount)
+    }
+
+    @inline(__always)
+    func lookup(_ name: UnsafeRawBufferPointer) -> Lookup {
+        withExtendedLifetime(pages) { finder.lookup(name) }
+    }
+
     func value(of name: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? { lookup(name).value }
 
     /// Neither the name nor the value may point into this table.
@@ -138,7 +161,8 @@ struct ElementTable {
         from cursor: UInt64,
         _ body: (_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Void
     ) -> UInt64 {
-        let index = bucketIndex(of: cursor)
+        let index = Self.bucketIndex(of: cursor, bucketCount: bucketCount)
+        let mask = Self.mask(bucketCount: bucketCount)
         visit(index, body)
         let isSplit = index | (mask &+ 1) >> 1 < bucketCount
         let zeros = ~cursor & UInt64(isSplit ? mask : mask >> 1)
@@ -226,10 +250,13 @@ struct ElementTable {
     private static func tag(of hash: UInt64) -> UInt8 { UInt8(truncatingIfNeeded: hash >> 56) }
 
     /// The bits of a hash that select a bucket.
-    private var mask: Int { 1 &<< (Int.bitWidth &- (bucketCount &- 1).leadingZeroBitCount) &- 1 }
+    private static func mask(bucketCount: Int) -> Int {
+        1 &<< (Int.bitWidth &- (bucketCount &- 1).leadingZeroBitCount) &- 1
+    }
 
     @inline(__always)
-    private func bucketIndex(of hash: UInt64) -> Int {
+    private static func bucketIndex(of hash: UInt64, bucketCount: Int) -> Int {
+        let mask = mask(bucketCount: bucketCount)
         let index = Int(truncatingIfNeeded: hash) & mask
         return index < bucketCount ? index : index & (mask >> 1)
     }

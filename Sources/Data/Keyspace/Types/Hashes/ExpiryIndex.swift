@@ -29,9 +29,19 @@ struct ExpiryIndex {
         return (found!.name, Int64(found!.score))
     }
 
-    @inline(__always)
+    /// See ``ElementTable/Finder``.
+    struct Finder {
+        fileprivate let times: ElementTable.Finder
+
+        func when(_ name: UnsafeRawBufferPointer) -> Int64? {
+            times.value(of: name)?.loadUnaligned(as: Int64.self)
+        }
+    }
+
+    @inline(__always) var finder: Finder { Finder(times: times.finder) }
+
     func when(_ name: UnsafeRawBufferPointer) -> Int64? {
-        times.value(of: name)?.loadUnaligned(as: Int64.self)
+        withExtendedLifetime(times) { finder.when(name) }
     }
 
     /// The number of names that expire before this time.

@@ -9,7 +9,7 @@ final class HashObject: ValueObject {
     /// Of the fields that expire. Nil while none does.
     private(set) var expiries: ExpiryIndex?
 
-    private init(_ fields: ElementTable, expiries: ExpiryIndex?) {
+    fileprivate init(_ fields: ElementTable, expiries: ExpiryIndex?) {
         self.fields = fields
         self.expiries = expiries
     }
@@ -39,7 +39,9 @@ final class HashObject: ValueObject {
 
     @inline(__always)
     func field(_ name: UnsafeRawBufferPointer) -> Element? {
-        fields.value(of: name).map { Element(name, value: $0, expiry: expiries?.when(name)) }
+        fields.finder.value(of: name).map {
+            Element(name, value: $0, expiry: expiries?.finder.when(name))
+        }
     }
 
     func remove(_ name: UnsafeRawBufferPointer) -> Bool {
@@ -89,6 +91,13 @@ struct HashBuilder: ValueBuilder {
     private var object: HashObject?
 
     init(_ context: ValueContext) { self.context = context }
+
+    init(_ context: ValueContext, expectedCount: Int) {
+        self.context = context
+        guard expectedCount > max(context.limits.hashEntries, 1) else { return }
+        let fields = ElementTable(seed: context.seed, expectedCount: expectedCount)
+        object = HashObject(fields, expiries: nil)
+    }
 
     mutating func add(_ element: Element) -> Bool {
         var field = element

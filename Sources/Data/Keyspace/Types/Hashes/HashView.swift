@@ -79,7 +79,7 @@ struct HashView {
     /// Whether the hash still stores this field, although it has expired.
     func hasExpiredField(_ name: UnsafeRawBufferPointer) -> Bool {
         guard entry.isObject else { return !isLive(packed.find(name).field?.expiry) }
-        return !isLive(firstExpiry) && !isLive(withObject { $0.expiries?.when(name) })
+        return !isLive(firstExpiry) && !isLive(withObject { $0.expiries?.finder }?.when(name))
     }
 
     /// The names of up to `limit` expired fields, as a ``Pack``.

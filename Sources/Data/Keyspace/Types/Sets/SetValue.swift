@@ -60,7 +60,6 @@ struct SetBuilder: ValueBuilder {
 
     init(_ context: ValueContext) { self.context = context }
 
-    /// - Parameter expectedCount: The caller adds at least so many different members.
     init(_ context: ValueContext, expectedCount: Int) {
         self.context = context
         guard !context.limits.mayPackSet(count: expectedCount) else { return }
@@ -140,7 +139,7 @@ func setCount(_ set: Entry) -> Int {
 
 func setContains(_ set: Entry, _ name: UnsafeRawBufferPointer) -> Bool {
     guard set.isObject else { return PackedSet(set.value).range(of: name) != nil }
-    return set.withObject(as: SetObject.self) { $0.members.value(of: name) != nil }
+    return set.withObject(as: SetObject.self) { $0.members.finder }.value(of: name) != nil
 }
 
 /// A name is valid only during the call.

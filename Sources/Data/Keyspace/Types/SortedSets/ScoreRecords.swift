@@ -197,20 +197,24 @@ struct ScoreRecords {
         return (rank, offset)
     }
 
-    func offsets(of ranks: Range<Int>) -> Range<Int> {
-        let start = offset(skipping: ranks.lowerBound, from: 0)
-        return start..<offset(skipping: ranks.count, from: start)
+    /// - Parameter body: Sees each member in the range.
+    @inline(__always)
+    func offsets(of ranks: Range<Int>, _ body: (ScoredMember) -> Void = { _ in }) -> Range<Int> {
+        let start = offset(ofRank: ranks.lowerBound)
+        var end = start
+        for _ in ranks { body(read(at: &end)) }
+        return start..<end
     }
 
-    private func offset(skipping count: Int, from start: Int) -> Int {
-        var offset = start
-        for _ in 0..<count { _ = read(at: &offset) }
+    private func offset(ofRank rank: Int) -> Int {
+        var offset = 0
+        for _ in 0..<rank { _ = read(at: &offset) }
         return offset
     }
 
     /// Stops and returns false as soon as `body` does.
     func visit(_ ranks: Range<Int>, reversed: Bool, _ body: (ScoredMember) -> Bool) -> Bool {
-        var offset = offset(skipping: ranks.lowerBound, from: 0)
+        var offset = offset(ofRank: ranks.lowerBound)
         guard reversed else { return ranks.allSatisfy { _ in body(read(at: &offset)) } }
         // Records can only be read forwards.
         return withUnsafeTemporaryAllocation(of: UInt32.self, capacity: ranks.count) { starts in

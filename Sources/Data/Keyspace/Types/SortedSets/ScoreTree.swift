@@ -82,9 +82,10 @@ struct ScoreTree {
         collapseRoot()
     }
 
-    mutating func remove(_ ranks: Range<Int>) {
+    /// - Parameter body: Sees each member before it is removed.
+    mutating func remove(_ ranks: Range<Int>, _ body: (ScoredMember) -> Void = { _ in }) {
         guard !ranks.isEmpty else { return }
-        recordByteCount -= root.remove(ranks)
+        recordByteCount -= root.remove(ranks, body)
         collapseRoot()
     }
 
@@ -315,9 +316,9 @@ private struct Node {
     }
 
     /// Returns the bytes of the records that it removed.
-    mutating func remove(_ ranks: Range<Int>) -> Int {
+    mutating func remove(_ ranks: Range<Int>, _ body: (ScoredMember) -> Void) -> Int {
         guard !isLeaf else {
-            let offsets = read { $0.offsets(of: ranks) }
+            let offsets = read { $0.offsets(of: ranks, body) }
             removeRecords(offsets, count: ranks.count)
             return offsets.count
         }
@@ -327,7 +328,7 @@ private struct Node {
         while start < ranks.upperBound {
             let part = part(of: ranks, in: index, start: start)
             start += children[index].count
-            byteCount += children[index].remove(part)
+            byteCount += children[index].remove(part, body)
             index += 1
         }
         count -= ranks.count

@@ -46,7 +46,7 @@ struct SortedSet {
 
     func score(of name: UnsafeRawBufferPointer) -> Double? {
         guard let object else { return records.find(name)?.score }
-        return object._withUnsafeGuaranteedRef { $0.members.scores.value(of: name) }
+        return object._withUnsafeGuaranteedRef { $0.members.scores.finder }.value(of: name)
             .map(PackedScore.read)
     }
 

@@ -6,7 +6,9 @@ struct LargeSortedSet {
     private(set) var scores: ElementTable
     private(set) var order = ScoreTree()
 
-    init(_ context: ValueContext) { scores = ElementTable(seed: context.seed) }
+    init(_ context: ValueContext, expectedCount: Int) {
+        scores = ElementTable(seed: context.seed, expectedCount: expectedCount)
+    }
 
     /// - Parameters:
     ///   - members: In ascending order, with different names.
@@ -44,8 +46,7 @@ struct LargeSortedSet {
     }
 
     mutating func remove(_ ranks: Range<Int>) {
-        _ = order.visit(ranks, reversed: false) { scores.remove($0.name) }
-        order.remove(ranks)
+        order.remove(ranks) { scores.remove($0.name) }
     }
 
     mutating func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
@@ -79,9 +80,7 @@ final class SortedSetObject: ValueObject {
 
 extension ScoreTree: ValueSnapshot {
     mutating func write(to output: ValueOutput) -> Bool {
-        let ranks = 0..<firstLeafCount
-        _ = visit(ranks, reversed: false, output.add(member:))
-        remove(ranks)
+        remove(0..<firstLeafCount) { _ = output.add(member: $0) }
         return count > 0
     }
 }
@@ -101,9 +100,11 @@ struct SortedSetBuilder: ValueBuilder {
     private var longestName = 0
     private var recordBytes = 0
 
-    init(_ context: ValueContext) {
+    init(_ context: ValueContext) { self.init(context, expectedCount: 0) }
+
+    init(_ context: ValueContext, expectedCount: Int) {
         limits = context.limits
-        members = LargeSortedSet(context)
+        members = LargeSortedSet(context, expectedCount: expectedCount)
     }
 
     var count: Int { members.order.count }
