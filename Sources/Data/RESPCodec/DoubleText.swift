@@ -85,6 +85,12 @@ private func writeDouble(_ value: Double, to text: UnsafeMutableRawBufferPointer
     {
         return start + count
     }
+    // In this range the standard library chooses the same form as Redis.
+    if (0.001..<10_000).contains(magnitude) {
+        var copy = TextCopy(end: target)
+        magnitude.write(to: &copy)
+        return start + (copy.end - target)
+    }
     var decimal = ShortestDecimal()
     magnitude.write(to: &decimal)
     return start + decimal.writeText(to: target)
@@ -104,17 +110,33 @@ private func writeShort(
     return point + writeFraction(UInt64(digits) % scale, decimals: decimals, to: target + point)
 }
 
-/// A positive number as `digits` times ten to the `exponent`. The standard library finds them.
-private struct ShortestDecimal: TextOutputStream {
-    private var digits: UInt64 = 0
-    private var exponent = 0
+/// Takes the text of a number from the standard library.
+private protocol NumberStream: TextOutputStream {
+    /// The standard library calls this in place of ``write(_:)``, and allocates no string.
+    mutating func _writeASCII(_ text: UnsafeBufferPointer<UInt8>)
+}
 
+extension NumberStream {
     mutating func write(_ string: String) {
         var string = string
         string.withUTF8 { _writeASCII($0) }
     }
+}
 
-    /// The standard library calls this in place of ``write(_:)``, and allocates no string.
+private struct TextCopy: NumberStream {
+    var end: UnsafeMutableRawPointer
+
+    mutating func _writeASCII(_ text: UnsafeBufferPointer<UInt8>) {
+        end.copyMemory(from: text.baseAddress!, byteCount: text.count)
+        end += text.count
+    }
+}
+
+/// A positive number as `digits` times ten to the `exponent`. The standard library finds them.
+private struct ShortestDecimal: NumberStream {
+    private var digits: UInt64 = 0
+    private var exponent = 0
+
     mutating func _writeASCII(_ text: UnsafeBufferPointer<UInt8>) {
         let end = text.firstIndex(of: UInt8(ascii: "e")) ?? text.count
         for index in 0..<end {

@@ -76,6 +76,7 @@ extension PartitionView {
             return reply.error("ERR BITOP NOT must be called with a single source key.")
         }
         var sources: [UnsafeRawBufferPointer] = []
+        sources.reserveCapacity(call.arguments.count - 3)
         for position in 3..<call.arguments.count {
             guard let lookup = findSource(call, position, as: .string, into: &reply) else { return }
             sources.append(Bitmap(lookup.entry).bytes)
@@ -88,6 +89,7 @@ extension PartitionView {
             if let old { delete(old) }
             return
         }
+        operation.arrange(&sources)
         let entry = putString(count: count, of: call.arguments[2], in: call.slot) {
             operation.combine(sources, into: $0)
         }
@@ -108,8 +110,9 @@ private enum BitOperation {
     }
 
     /// Shorter sources count as padded with zeros.
+    ///
+    /// - Parameter sources: After ``arrange(_:)``.
     func combine(_ sources: [UnsafeRawBufferPointer], into result: UnsafeMutableRawBufferPointer) {
-        let sources = distinct(sources).sorted { $0.count > $1.count }
         let target = result.baseAddress!
         // All bytes from here on are zeros.
         let end = (self == .and ? sources.last : sources.first)?.count ?? 0
@@ -135,17 +138,24 @@ private enum BitOperation {
         }
     }
 
-    /// Leaves out repetitions, so that a short request cannot read a large value many times.
-    private func distinct(_ sources: [UnsafeRawBufferPointer]) -> [UnsafeRawBufferPointer] {
-        let sorted = sources.sorted {
-            Int(bitPattern: $0.baseAddress) < Int(bitPattern: $1.baseAddress)
+    /// Puts the longest source first. Leaves out repetitions, so that a short request cannot read a
+    /// large value many times.
+    func arrange(_ sources: inout [UnsafeRawBufferPointer]) {
+        sources.sort {
+            ($0.count, Int(bitPattern: $0.baseAddress)) > (
+                $1.count, Int(bitPattern: $1.baseAddress)
+            )
         }
-        return sorted.reduce(into: []) { kept, source in
-            guard let last = kept.last, last.baseAddress == source.baseAddress else {
-                return kept.append(source)
+        var kept = 0
+        for index in sources.indices {
+            if kept == 0 || sources[kept - 1].baseAddress != sources[index].baseAddress {
+                sources[kept] = sources[index]
+                kept += 1
+            } else if self == .xor {
+                kept -= 1
             }
-            if self == .xor { kept.removeLast() }
         }
+        sources.removeLast(sources.count - kept)
     }
 }
 
