@@ -143,7 +143,7 @@ extension DataDriver {
     }
 
     /// Whether a step may leave the latest writes to the next flush. Only clients' writes wait for
-    /// their group: callers and migrations do not, nor does a change of what the replicas are asked.
+    /// their group: callers and migrations do not, nor does a new request to the replicas.
     func defersCommit() -> Bool {
         waiters.isEmpty && !mover.isBusy && !keyMover.isBusy
             && replicator.hasWaitingWrites == areReplicasAwaited && replies.effects.defersCommit()

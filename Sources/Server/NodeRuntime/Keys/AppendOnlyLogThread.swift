@@ -27,9 +27,9 @@ protocol KeyDisk: KeyPersistence, StoreDisk, KeyDiskPort {
 
 /// The lock, the thread and the timer of a node's ``AppendOnlyLogWriter``.
 ///
-/// One thread waits for the device, and sleeps on a semaphore in between. It also commits the writes
-/// that other threads have left to it (`GroupCommit`). `loop` is a second thread, for the work that
-/// no reply should wait for: the timer, the flush of the checkpoint and the set-aside files.
+/// `flusher` waits for the device. It also commits the writes that other threads have left to it
+/// (`GroupCommit`). `loop` is a second thread, for the work that no reply should wait for: the
+/// timer, the flush of the checkpoint and the set-aside files.
 final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLogHost {
     /// The other parts of the node.
     struct Ports: Sendable {
