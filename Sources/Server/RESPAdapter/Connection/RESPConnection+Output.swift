@@ -254,6 +254,8 @@ extension RESPConnection {
         // The last held reply calls this again.
         guard !outbound.hasHeldReplies, release(context) else { return }
         let channel = context.channel
+        // Usually the kernel has all bytes, and nobody else writes to the channel.
+        if socket.isLendable { return channel.close(promise: nil) }
         let written = context.eventLoop.makePromise(of: Void.self)
         written.futureResult.whenComplete { _ in channel.close(promise: nil) }
         context.writeAndFlush(Self.wrapOutboundOut(ByteBuffer()), promise: written)
