@@ -49,6 +49,7 @@ class Table:
 
     def ratio(self, what, value, bar=None, aim=None):
         """A ratio that sums up other rows is at least `bar`."""
+        self.results[what] = Result(value, ratio=value)
         self.rows.append((what, "", "", f"{value:.2f}", "", *judge_ratio(value, bar, aim)))
 
     def limit(self, what, values, unit="", bar=None, reference=None):
@@ -71,6 +72,12 @@ class Table:
         self.rows.append((
             what, f"{number(middle)}{unit}", "", "", " ".join(map(number, values)),
             *judge(bar, lambda least: middle >= least, "≥", unit)))
+
+    def median(self, what, values, bar=None):
+        """The median is at most `bar`."""
+        middle = statistics.median(values)
+        self.rows.append((what, number(middle), "", "", " ".join(map(number, values)),
+                          *judge(bar, lambda most: middle <= most, "≤")))
 
     def show(self, file=None):
         rows = [self.HEADER, *self.rows] if self.rows else []

@@ -33,7 +33,10 @@ def used_microseconds(process):
     clock = ctypes.c_int()
     if error := LIBC.clock_getcpuclockid(process.child.pid, ctypes.byref(clock)):
         raise Failure(f"{process.name} has no clock: {os.strerror(error)}")
-    return time.clock_gettime_ns(clock.value) / 1e3
+    # A peer forks to write its files. Children that have ended are counted in ticks.
+    ticks = (process.proc / "stat").read_text().rpartition(")")[2].split()[13:15]
+    children = sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+    return time.clock_gettime_ns(clock.value) / 1e3 + children * 1e6
 
 
 def timed(process, work):

@@ -90,7 +90,7 @@ def prepare(servers, options, ranking):
         send_all(server, lua.LOADING)
     for row in ROWS:
         able = [server for server in servers if row.names(known[servers[0]]) <= known[server]]
-        for shape in (shape for shape in row.shapes if options.only.search(row.title(shape))):
+        for shape in (shape for shape in row.shapes if ranking.wants(row.title(shape))):
             if able[1:]:
                 yield Case(row, shape, slots[shape], able, options)
             else:
@@ -108,6 +108,8 @@ def surviving(cases, action, ranking):
 
 
 def measure(options, ranking):
+    if not ranking.wants(*(row.title(shape) for row in ROWS for shape in row.shapes)):
+        return
     with lone_servers(*peers().values()) as servers:
         cases = list(prepare(servers, options, ranking))
         if not options.is_small:
@@ -119,4 +121,4 @@ def measure(options, ranking):
         for turn in turns("commands", options.rounds):
             cases = list(surviving(cases, lambda case: case.measure(turn), ranking))
     for case in cases:
-        ranking.add(case.title, case.costs, case.row.is_from_application)
+        ranking.add(case.title, case.costs, is_from_application=case.row.is_from_application)

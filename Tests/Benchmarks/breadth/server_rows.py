@@ -183,6 +183,7 @@ EXEMPTIONS = {
         cluster|meet cluster|migrat* cluster|replica* cluster|slaves cluster|saveconfig
         cluster|set* failover replicaof slaveof migrate restore-asking""",
     "Only replicas and imports send it.": "sync psync replconf changedkeys",
-    "Another part times it.": "save bgsave bgrewriteaof shutdown flushall flushdb quit",
+    "Another part times it.": "save bgrewriteaof flushall quit",
+    "It does the work of one of those, or ends the server.": "bgsave flushdb shutdown",
     "It needs settings that the other rows must not have.": "move swapdb object|freq",
 }

@@ -29,13 +29,23 @@ class Wire:
     def send(self, requests):
         self.socket.sendall(requests)
 
+    def read(self):
+        if not (count := self.socket.recv_into(ROOM)):
+            raise Failure("the server has closed the connection")
+        return ROOM[:count]
+
+    def receive_bytes(self, count):
+        replies = bytearray()
+        while len(replies) < count:
+            replies += self.read()
+        return replies
+
     def receive(self, ending):
         """Reads until `ending` has come. Pushed messages may follow it."""
-        replies, count = bytearray(), 0
-        while replies.rfind(ending, -count - len(ending)) < 0:
-            if not (count := self.socket.recv_into(ROOM)):
-                raise Failure("the server has closed the connection")
-            replies += ROOM[:count]
+        replies, latest = bytearray(), b""
+        while replies.rfind(ending, -len(latest) - len(ending)) < 0:
+            latest = self.read()
+            replies += latest
         return replies
 
     def exchange(self, requests=b""):
