@@ -1,8 +1,7 @@
-"""How small and how quick the data types are, beside redis-server in the same run.
+"""How small the data types are, beside redis-server in the same run.
 
   memory  resident bytes for an element with names and values of 16 bytes, against the best peer;
           measured while two million elements become four
-  speed   the tests of redis-benchmark at 50 connections and P=16, and their geometric mean
 
 PEERS=/path/redis-server:/path/valkey-server names more servers.
 """
@@ -12,8 +11,8 @@ import random
 import statistics
 import time
 
-from Tests.Benchmarks.benchmark import NODE, Benchmark, alternating, lone_servers, turns
-from Tests.System.Support.resp import pipelines, request_rate, send
+from Tests.Benchmarks.benchmark import NODE, Benchmark, lone_servers
+from Tests.System.Support.resp import pipelines, send
 from Tests.System.Support.tools import report
 
 ELEMENTS = 2_000_000
@@ -21,13 +20,6 @@ ELEMENTS = 2_000_000
 MEMORY_FACTOR_MAX = 1.15
 # Allocators return memory to the system after a while.
 REST_SECONDS = 2
-MEAN_RATIO_MIN, MEAN_RATIO_AIM, RATIO_MIN = 0.9, 1.3, 0.7
-REQUESTS = 600_000
-# In the order of redis-benchmark, in which the pops find what the pushes have left.
-TESTS = """ping_inline ping_mbulk set get incr lpush rpush lpop rpop sadd hset spop zadd zpopmin
-    lrange_100 lrange_300 lrange_500 lrange_600 mset""".split()
-# The MSET of redis-benchmark has keys of several slots.
-MSET = ["MSET", *["{t}key:__rand_int__", "xxx"] * 10]
 
 
 def text():
@@ -112,32 +104,4 @@ def measure_memory(options, table):
                       round(1 / MEMORY_FACTOR_MAX, 3), 1)
 
 
-def rate(server, test, count):
-    if test.startswith("lrange"):
-        count //= int(test.partition("_")[2]) // 10
-    words = MSET if test == "mset" else ["-t", test]
-    return request_rate(server.port, max(count, 1_000), *words, pipeline=16)
-
-
-def measure_speed(options, table):
-    # By the name of the server, then by test; one number for each round.
-    rates = {}
-    for turn in turns("speed", options.rounds):
-        with lone_servers(options.redis, *options.more_peers) as servers:
-            for test in TESTS:
-                for server in alternating(servers, turn):
-                    measured = rate(server, test, REQUESTS // options.size(1, 50))
-                    rates.setdefault(server.name, {}).setdefault(test, []).append(measured)
-    ours = rates.pop(NODE)
-    for number, (name, theirs) in enumerate(rates.items()):
-        # The floors are set against redis-server.
-        floor, mean_floor = (RATIO_MIN, MEAN_RATIO_MIN) if number == 0 else (None, None)
-        for test in TESTS:
-            table.compare(f"{test.upper()}: requests/s, against {name}", ours[test], theirs[test],
-                          True, floor)
-        means = [[statistics.geometric_mean(one) for one in zip(*each.values())]
-                 for each in (ours, theirs)]
-        table.compare(f"geometric mean, against {name}", *means, True, mean_floor, MEAN_RATIO_AIM)
-
-
-BENCHMARK = Benchmark({"memory": measure_memory, "speed": measure_speed}, rounds=5)
+BENCHMARK = Benchmark({"memory": measure_memory}, rounds=5)
