@@ -21,7 +21,7 @@ enum ClusterQueries {
     }
 
     static func myID(_ request: Request, into reply: inout ReplyWriter) {
-        reply.bulk(text: request.ownPlace.id)
+        reply.bulk(text: request.ownFacts.id)
     }
 
     static func myShardID(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {

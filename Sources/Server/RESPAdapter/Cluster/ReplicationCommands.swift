@@ -21,7 +21,7 @@ enum ReplicationCommands {
     static func wait(
         _ request: Request, _ client: Client, into reply: inout ReplyWriter
     ) throws(CommandError) {
-        guard !request.ownPlace.isReplica else {
+        guard !request.ownFacts.isReplica else {
             throw .line(
                 """
                 ERR WAIT cannot be used with replica instances. Please also note that since Redis \
@@ -52,7 +52,7 @@ enum ReplicationCommands {
             throw .line("ERR value is out of range, must be positive")
         }
         let deadline = try Self.deadline(of: request, client)
-        guard !request.ownPlace.isReplica else {
+        guard !request.ownFacts.isReplica else {
             throw .line(
                 """
                 ERR WAITAOF cannot be used with replica instances. Please also note that writes \

@@ -45,7 +45,7 @@ final class TopologyReplies: Sendable {
         return Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)
     }
     let identityInfo = ViewCache { view, _ in RESPAdapter.identityInfo(view.lastKnown) }
-    let ownPlace = ViewCache { view, _ in OwnPlace(view) }
+    let ownFacts = ViewCache { view, _ in OwnFacts(view) }
     private let cache = Mutex(Cache())
 
     /// Writes the reply of this kind to the latest view, in the protocol version of `reply`.
@@ -87,7 +87,7 @@ final class TopologyReplies: Sendable {
 }
 
 /// The facts about this node that `HELLO`, `WAIT` and `CLUSTER MYID` need from the view.
-struct OwnPlace: Sendable {
+struct OwnFacts: Sendable {
     let id: String
     let zone: String
     let isReplica: Bool
@@ -100,7 +100,7 @@ struct OwnPlace: Sendable {
 }
 
 extension Request {
-    var ownPlace: OwnPlace { server.topology.ownPlace.value(server.published) }
+    var ownFacts: OwnFacts { server.topology.ownFacts.value(server.published) }
 }
 
 extension TopologyReplies.Cache {

@@ -117,19 +117,19 @@ enum ConnectionCommands {
         }
         if let name { request.sender.details.withLock { $0.name = name } }
         setVersion(version ?? client.options.version, request, client, &reply)
-        let place = request.ownPlace
+        let own = request.ownFacts
         let isSentinel = request.sender.sentinel != nil
-        reply.map((isSentinel ? 6 : 7) + (place.zone.isEmpty ? 0 : 1))
+        reply.map((isSentinel ? 6 : 7) + (own.zone.isEmpty ? 0 : 1))
         reply.field("server", "redis")
         reply.field("version", ServerContext.redisVersion)
         reply.field("proto", client.options.version.rawValue)
         reply.field("id", request.sender.id)
         reply.field("mode", request.server.mode(for: request.sender))
-        let isPrimary = request.server.standalone?.isPrimary ?? !place.isReplica
+        let isPrimary = request.server.standalone?.isPrimary ?? !own.isReplica
         if !isSentinel { reply.field("role", isPrimary ? "master" : "replica") }
         reply.bulk("modules")
         reply.array(0)
-        if !place.zone.isEmpty { reply.field("availability_zone", place.zone) }
+        if !own.zone.isEmpty { reply.field("availability_zone", own.zone) }
     }
 
     /// - Returns: With the position of the user's name, behind which the password stands.
