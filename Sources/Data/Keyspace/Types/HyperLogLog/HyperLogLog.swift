@@ -208,14 +208,14 @@ struct SparseRun {
     /// Adds up the runs in eight bytes that begin with a run, without a branch for each of them.
     /// A run of two bytes that begins in the last byte is left out.
     ///
-    /// - Returns: Nil if three neighbours look like the start of a long run, which is rare.
+    /// - Returns: Nil if three neighbours could each begin a long run, which is rare.
     @inline(__always)
     static func sum(inWord word: UInt64) -> (count: Int, byteCount: Int)? {
         // These flags are the lowest bit of each byte.
         let flags: UInt64 = 0x0101_0101_0101_0101
-        let looksLong = (word & ~(word >> 1)) >> 6 & flags
-        guard looksLong & (looksLong << 8) & (looksLong << 16) == 0 else { return nil }
-        let isLong = looksLong & ~(looksLong << 8)
+        let mayBeLong = (word & ~(word >> 1)) >> 6 & flags
+        guard mayBeLong & (mayBeLong << 8) & (mayBeLong << 16) == 0 else { return nil }
+        let isLong = mayBeLong & ~(mayBeLong << 8)
         let isSecond = isLong << 8
         let hasValue = word >> 7 & flags & ~isSecond
         let isLeftOut = isLong & 1 << 56
