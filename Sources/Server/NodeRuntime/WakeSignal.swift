@@ -16,6 +16,9 @@ package final class WakeSignal: @unchecked Sendable {
 
     package func post() { sem_post(pointer) }
 
+    /// The limit is on the wall clock, so the wait is longer if that is set back meanwhile. A
+    /// caller that must go on needs a periodic ``post()`` as well.
+    ///
     /// - Returns: False when the time limit passed first.
     @discardableResult
     package func wait(atMost limit: Duration?) -> Bool {

@@ -94,6 +94,19 @@ import Testing
         #expect(effects.flushDeadline == nil)
     }
 
+    @Test func `a flush that begins in the middle of a turn sends its writes to the replicas`() {
+        let effects = EffectProgress()
+        let sendCount = Atomic(0)
+        effects.onUnsent { sendCount.add(1, ordering: .relaxed) }
+        effects.noteSent(through: 0)
+        effects.flush(through: 0)
+        effects.release(through: 0)
+        effects.write(through: 10)
+        effects.beginFlush(at: .zero) {}
+        let count = sendCount.load(ordering: .relaxed)
+        #expect(count == 1)
+    }
+
     @Test func `no commit is deferred if replies do not wait for the disk, or for many bytes`() {
         let effects = EffectProgress()
         effects.beginFlush(at: .zero) {}

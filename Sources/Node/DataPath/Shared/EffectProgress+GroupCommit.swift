@@ -32,7 +32,9 @@ extension EffectProgress {
     ///
     /// - Parameter commit: Hands all writes to the kernel.
     package func beginFlush(at now: Instant, commit: () -> Void) {
-        guard groupCommit.withLock({ $0.beginFlush(at: now) }) else { return }
+        // A thread may have committed in the middle of its turn. It would then leave the sending to
+        // the next flush, and the replicas would flush after this node instead of beside it.
+        guard groupCommit.withLock({ $0.beginFlush(at: now) }) else { return sendAll() }
         sendUnsent()
         commit()
     }
