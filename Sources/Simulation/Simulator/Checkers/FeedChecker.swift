@@ -1,3 +1,5 @@
+import ClusterService
+import DataPath
 import EmberCluster
 import NodeDriver
 import ShardReplication
@@ -6,6 +8,7 @@ import ShardReplication
 ///
 /// - When a write is acknowledged, its effect is on the connection of each such replica. A replica
 ///   keeps up from when its connection has taken the whole stream until the connection is full.
+/// - So is each effect when the primary begins a flush that replies wait for.
 /// - The replica of a dead primary executes these effects before it reports to the leader, unless
 ///   the network loses or delays them.
 final class FeedChecker: Checker {
@@ -20,6 +23,7 @@ final class FeedChecker: Checker {
         var acknowledged: HistoryPosition?
 
         var way: SimDataLink.Way { link.way(to: .opener) }
+        var sent: UInt64 { start + way.effectByteCount }
         var keepsUp: Bool { link.isIntact && way.fullCount == fullCount }
     }
 
@@ -51,7 +55,7 @@ final class FeedChecker: Checker {
             guard replicator.replicas.contains(where: { $0.id == follower.id }),
                 position.history == replicator.store.histories?.current
             else { continue }
-            let sent = follower.start + follower.way.effectByteCount
+            let sent = follower.sent
             if sent < position.offset {
                 world.fail(
                     .replicaMissesLastWrites,
@@ -60,6 +64,20 @@ final class FeedChecker: Checker {
                 )
             }
             followers[node.index]?[index].acknowledged = position
+        }
+    }
+
+    func flushBegan(at node: SimNode, in world: World) {
+        guard let process = node.process, process.keyDisk?.flushing == .always else { return }
+        let written = process.published.effects.writtenOffset
+        for follower in followers[node.index] ?? [] where follower.keepsUp {
+            guard follower.sent < written,
+                process.replicator.replicas.contains(where: { $0.id == follower.id })
+            else { continue }
+            world.fail(
+                .groupNotSent,
+                "n\(node.index) flushes \(written) bytes, and sent \(follower.sent) to "
+                    + "n\(follower.link[.opener].node), which keeps up")
         }
     }
 

@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DataPath
 import DurableLog
 import EmberCluster
 import NodeDriver
@@ -11,6 +12,7 @@ import ShardReplication
 /// - Files that claim to have all that a process has acknowledged do have it, after any power cut.
 /// - While a shard reports `durable`, each in-sync member has flushed every acknowledged write.
 /// - A member soon flushes as the setting says.
+/// - In any run, no reply waits for the disk while the thread that flushes sleeps without a limit.
 final class FlushChecker: Checker {
     /// A switch takes two flushes, in nanoseconds. The runs have no disk that hangs.
     private static let switchTime: Int64 = 5_000_000_000
@@ -55,6 +57,22 @@ final class FlushChecker: Checker {
             .filesOverstate,
             "n\(node.index) has acknowledged offset \(promise.offset), and its files claim to "
                 + "have everything with \(found.offset)")
+    }
+
+    /// Nobody has woken the thread that flushes, and it has no deadline.
+    func flushThreadSleeps(at node: SimNode, in world: World) {
+        guard let process = node.process, let (reply, condition) = process.held.first,
+            let assignment = process.replicator.assignment, assignment.isPrimary,
+            assignment.since == reply.primarySince
+        else { return }
+        let effects = process.published.effects
+        guard condition.offset > effects.flushedOffset, !effects.diskAdmission.isStalled else {
+            return
+        }
+        world.fail(
+            .writeNeverFlushed,
+            "a reply of n\(node.index) waits for \(condition.offset) bytes, and no flush follows "
+                + "that of \(effects.flushedOffset)")
     }
 
     private func checkGuarantee(of primary: SimProcess, in world: World) {

@@ -178,6 +178,10 @@ package enum Rule: String, Sendable {
     case guaranteeOverstated
     /// A node without an option of its own does not flush as the cluster's durability says.
     case durabilityIgnored
+    /// A reply waits for a write that no flush is going to take.
+    case writeNeverFlushed
+    /// A primary begins a flush with writes that it has not sent to a replica that keeps up.
+    case groupNotSent
     /// The log takes an in-sync set below its floor, or lowers a floor without an operator.
     case floorBroken
     /// A shard with a floor of two acknowledges a write that no replica has.

@@ -150,6 +150,7 @@ extension World {
     ) {
         let effects = process.published.effects
         let defersCommit = effects.defersCommit(addingWriters: written.written == nil ? 0 : 1)
+        if defersCommit, written.written != nil { counters.deferredWrites += 1 }
         if !defersCommit { process.keyDisk?.commit() }
         guard node.process === process else { return answer(written.request, .closed) }
         if let offset = effects.unsafeOffset(for: dependency) {

@@ -117,8 +117,11 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
             world.trace(.disk, node, 8) { "flushes first: \(state.flushesFirst)" }
         }
         let isReplica = process.replicator.assignment?.isPrimary == false
-        let wakesDataThread = state.wakesDataThread(after: old) {
-            !isReplica || journal.acknowledge(flushed: $0)
+        let wakesDataThread = state.wakesDataThread(after: old) { flushed in
+            guard isReplica else { return true }
+            let isDelegated = journal.acknowledge(flushed: flushed)
+            if isDelegated { world.counters.delegatedAcknowledgements += 1 }
+            return isDelegated
         }
         if wakesDataThread { world.hand(.task(.disk(.changed)), to: process, of: node) }
         if state.admission.refusesWrites != old.admission.refusesWrites {
@@ -234,6 +237,7 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
             awaitNextGroup()
             return false
         }
+        world.checker(FeedChecker.self)?.flushBegan(at: node, in: world)
         // A stalled writer has not got the latest effects.
         let covers = store.histories == nil ? 0 : admission.isStalled ? flushedTime : world.time
         flush = (work, world.time, covers)
@@ -257,7 +261,12 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
     private func awaitNextGroup() {
         guard let effects = process?.published.effects else { return }
         effects.endFlush(at: now)
-        guard let deadline = effects.flushDeadline else { return }
+        guard let deadline = effects.flushDeadline else {
+            guard !isFlushPlanned else { return }
+            world.checker(FlushChecker.self)?.flushThreadSleeps(at: node, in: world)
+            return
+        }
+        if deadline > now { world.counters.gatherings += 1 }
         world.schedule(.process(id, .keys(.flush)), at: max(world.time, deadline.nanoseconds))
     }
 

@@ -44,6 +44,12 @@ package struct RunCounters: Hashable, Sendable {
     package var spills = 0
     /// Power cuts that have met unflushed records in the prepared space of a key log.
     package var cutOverwrites = 0
+    /// Writes of clients that were left to the next flush.
+    package var deferredWrites = 0
+    /// Flushes after which a primary has waited for its writers to return.
+    package var gatherings = 0
+    /// Flushes of replicas that the thread of the append-only log has acknowledged.
+    package var delegatedAcknowledgements = 0
     /// Operations of clients.
     package var operations = 0
     /// Those of which nobody knows whether they were executed.
