@@ -136,7 +136,7 @@ ROWS = [
     Row("The same in pipelines of 16", "ports resp", "SET.*P=16", "SET, pipelines"),
     Row("Processor time of the better peer as a multiple of ours, geometric mean of {0} features",
         "breadth", r".*geometric mean of (\d+)"),
-    Row("The same for the worst command that an application sends", "breadth", "the worst command"),
+    Row("The same for the worst command that an application sends", "breadth", "worst command"),
     Row("Memory for a string key, bytes", "datatypes memory", "string key", "memory, string key",
         lower_is_better=True),
     Row("Memory for an element, geometric mean of nine kinds of value, bytes", "datatypes memory",

@@ -10,6 +10,9 @@
 
 Times are in microseconds, of all threads. The servers run in cluster mode. A ratio is the median of
 the rounds, in each of which all servers get the same requests. The worst row comes first.
+The mean covers the rows in which a peer's server does the same work: those of the first four parts.
+redis-cli does other work than emberctl, so those ratios only give a scale.
+
 A row fails on an error reply, or if the node's replies differ from those of both peers. So does a
 command of the node that has neither a row nor an exemption. The times of --small mean nothing.
 

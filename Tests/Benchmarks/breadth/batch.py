@@ -27,6 +27,8 @@ def pipelines(steps):
 
 
 def send_all(server, joined):
+    if not joined:
+        return
     with Wire(server.endpoint) as wire:
         for pipeline in joined:
             checked(wire.exchange(pipeline))

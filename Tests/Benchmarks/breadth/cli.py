@@ -48,11 +48,10 @@ def measure(options, ranking):
         def compare(title, words, other, other_words, **bars):
             programs = {NODE: [product("emberctl"), *words.split()], other: other_words}
             ranking.compare(title, programs, lambda name, _: cost(
-                programs[name], options.size(RUNS, 1), node), **bars)
+                programs[name], options.size(RUNS, 1), node), is_in_mean=False, **bars)
 
         for ours, theirs in ROWS.items():
             words = theirs.replace("ADDRESS", node.address).split()
             compare(f"emberctl {ours}", ours, "redis-cli", ["redis-cli", "-p", node.port, *words])
         if other := baseline() and baseline()["cli"]:
-            compare(start, "--version", "baseline", [other, "--version"], bar=START_RATIO_MIN,
-                    is_in_mean=False)
+            compare(start, "--version", "baseline", [other, "--version"], bar=START_RATIO_MIN)

@@ -43,4 +43,5 @@ def timed(process, work):
     """The microseconds that the process takes during the work, and the result of the work."""
     before = used_microseconds(process)
     result = work()
-    return used_microseconds(process) - before, result
+    # Rarely, the kernel has not yet counted a short run of a thread that is falling asleep.
+    return max(used_microseconds(process) - before, 1), result

@@ -1,6 +1,7 @@
 """The part `commands`: runs each row on a node and on the peers, which all have the same keys."""
 
 import fnmatch
+import itertools
 import random
 import time
 
@@ -11,8 +12,9 @@ from Tests.Benchmarks.breadth.inputs import HUGE, LARGE, SMALL, Slot
 from Tests.System.Support.tools import Failure, report
 
 ROWS = [*data_rows.ROWS, *server_rows.ROWS]
-# A batch has as many steps as take this processor time, of the client and the servers together.
-BATCH_SECONDS = 0.1
+# A batch has as many steps as cost the cheapest server this time, which is about 30 times the fixed
+# cost of a batch. It has fewer if the client and the servers together would exceed the limit.
+TIMED_SECONDS, BATCH_SECONDS_MAX = 0.003, 0.05
 # With more steps than slots, the small keys would grow.
 STEPS_MIN, STEPS_MAX = 2, SMALL.slots
 
@@ -27,24 +29,29 @@ class Case:
         self.servers = servers
         self.random = random.Random(f"{options.seed} {self.title}")
         self.count = STEPS_MIN
+        self.count_max = options.size(STEPS_MAX, STEPS_MIN)
         self.costs = {server.name: [] for server in servers}
 
     def run(self, servers):
         return Batch(self.row, self.slots, self.count, self.random).compare(servers)
 
     def calibrate(self):
-        """Also warms the servers up. A batch has a fixed cost, so a few steps seem slower than
-        they are, and the estimate is repeated while it grows."""
-        while self.count < STEPS_MAX:
+        """Returns the costs of a batch that has at least half of the right size. A batch has a
+        fixed cost, so a few steps seem slower than they are, and the estimate is repeated."""
+        for attempt in itertools.count():
             start, tried = time.process_time(), self.count
             costs = self.run(self.servers)
-            seconds = (time.process_time() - start) / tried + sum(costs.values()) / 1e6
-            self.count = max(STEPS_MIN, min(STEPS_MAX, int(BATCH_SECONDS / seconds)))
-            if self.count < 3 * tried:
-                break
+            seconds = [cost / 1e6 for cost in costs.values()]
+            total = (time.process_time() - start) / tried + sum(seconds)
+            steps = min(TIMED_SECONDS / min(seconds), BATCH_SECONDS_MAX / total, self.count_max)
+            self.count = max(STEPS_MIN, int(steps))
+            # The first batch only warms the servers up.
+            if attempt > 0 and self.count < 2 * tried:
+                return costs
 
     def measure(self, turn):
-        for name, cost in self.run(alternating(self.servers, turn)).items():
+        costs = self.run(alternating(self.servers, turn)) if turn else self.calibrate()
+        for name, cost in costs.items():
             self.costs[name].append(cost)
 
     def profile(self, seconds):
@@ -112,10 +119,8 @@ def measure(options, ranking):
         return
     with lone_servers(*peers().values()) as servers:
         cases = list(prepare(servers, options, ranking))
-        if not options.is_small:
-            cases = list(surviving(cases, Case.calibrate, ranking))
         if options.profile:
-            for case in cases:
+            for case in surviving(cases, Case.calibrate, ranking):
                 case.profile(options.profile)
             return
         for turn in turns("commands", options.rounds):

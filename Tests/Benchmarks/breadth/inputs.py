@@ -142,17 +142,26 @@ DRAWS = {
 }
 
 
-@functools.cache
-def parse(template):
-    """For each command its groups, each with its words and how often they are repeated. A word is
-    a prefix and a name, which may be empty."""
-    def words(group):
-        parts = (re.fullmatch(r"(.*?)(?:\$(\w+))?", word) for word in group.split())
-        return [(part[1].encode(), part[2]) for part in parts]
+def words_of(command, elements):
+    """Each word as a prefix, a name, which may be None, and the number of its repetition."""
+    for group, times, word in re.findall(r"\((.*?)\)\*(\w+)|(\S+)", command):
+        parts = [re.fullmatch(r"(.*?)(?:\$(\w+))?", each) for each in (group or word).split()]
+        for turn in range(elements if times == "n" else int(times or 1)):
+            yield from ((part[1].encode(), part[2], turn) for part in parts)
 
-    return [[(words(group or word), times or "1")
-             for group, times, word in re.findall(r"\((.*?)\)\*(\w+)|(\S+)", command)]
-            for command in template.split(";") if command.strip()]
+
+@functools.lru_cache(maxsize=1_024)
+def compiled(template, elements):
+    """The requests as a format, and the words whose lengths and bytes fill it."""
+    form, blanks = [], []
+    for command in filter(str.strip, template.split(";")):
+        words = list(words_of(command, elements))
+        form.append(b"*%d\r\n" % len(words))
+        form += (b"$%d\r\n%s\r\n" if name
+                 else b"$%d\r\n%s\r\n" % (len(prefix), prefix.replace(b"%", b"%%"))
+                 for prefix, name, _ in words)
+        blanks += (word for word in words if word[1])
+    return b"".join(form), blanks
 
 
 class Step:
@@ -181,12 +190,14 @@ class Step:
         return found
 
     def requests(self, template):
-        return b"".join(
-            encode([prefix + self.draw(name, turn) if name else prefix
-                    for words, times in command
-                    for turn in range(len(self.slot.members) if times == "n" else int(times))
-                    for prefix, name in words])
-            for command in parse(template))
+        if not template:
+            return b""
+        form, blanks = compiled(template, len(self.slot.members))
+        filling = []
+        for prefix, name, turn in blanks:
+            word = prefix + self.draw(name, turn)
+            filling += len(word), word
+        return form % tuple(filling)
 
     def clean_up(self):
         keys = [key for (name, _), key in self.values.items() if name.startswith("tmp")]
