@@ -9,10 +9,7 @@ package struct RawSocket: Sendable {
 
     /// Must be called on the event loop of the channel.
     package init?(_ channel: any Channel) {
-        let socket = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
-            of: NIOBSDSocket.Handle.self
-        ) { $0 }
-        guard let socket else { return nil }
+        guard let socket = channel.socketHandle else { return nil }
         self.socket = socket
     }
 

@@ -24,9 +24,7 @@ package final class SocketOutput {
     /// Must be called on the event loop of the channel.
     package init(_ channel: any Channel) {
         self.channel = channel
-        socket = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
-            of: NIOBSDSocket.Handle.self
-        ) { $0 }
+        socket = channel.socketHandle
     }
 
     /// Whether the kernel has taken all bytes.

@@ -13,9 +13,7 @@ package struct SocketProbe: Sendable {
 
     /// Must be called on the event loop of the channel.
     package init(_ channel: any Channel) {
-        socket = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
-            of: NIOBSDSocket.Handle.self
-        ) { $0 }
+        socket = channel.socketHandle
     }
 
     /// False when the peer has closed its sending side, also if some of its bytes are not read yet.
