@@ -160,9 +160,6 @@ package protocol ShardReplicas: Sendable {
     /// - Returns: Nil while the node has no whole copy.
     func position() async -> ReplicationPosition?
 
-    /// Whether no replica had a link to this node at the last tick. False if that is not known.
-    var hasNoLinks: Bool { get }
-
     /// Waits until `count` replicas have all writes that were executed before the call.
     ///
     /// - Returns: The number of replicas that have the writes. It may be below `count` after the
@@ -192,7 +189,6 @@ package protocol ShardReplicas: Sendable {
 }
 
 extension ShardReplicas {
-    package var hasNoLinks: Bool { false }
     package func position() async -> ReplicationPosition? { nil }
     package func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome { .stopped }
     package func changedKeys(after position: String) -> ChangedKeys? { nil }

@@ -2,6 +2,7 @@
 // operators who compare the stores of a shard.
 
 import ClusterEngine
+import DataPath
 @_spi(Mutants) package import EmberCluster
 import Keyspace
 package import ShardReplication
@@ -114,6 +115,19 @@ extension DataDriver {
 
     /// Ends the wait of a client that has disconnected. Its `answer` is still called.
     package func cancelWait(_ id: UInt64) { answerWaiters { $0.id == id } }
+
+    func publishReplicaOffsets() {
+        var offsets = ReplicaOffsets()
+        for link in replicator.replicas where link.isComplete { offsets.add(link.acknowledged) }
+        replies.effects.noteAcknowledged(offsets)
+    }
+
+    /// An I/O thread must not count more replicas for `WAIT` than this thread would.
+    func checkReplicaOffsets() {
+        guard let offsets = replies.effects.replicaOffsets else { return }
+        let count = replicator.replicas.count { $0.isComplete && $0.acknowledged >= offsets.lowest }
+        precondition(count >= offsets.count, "\(offsets) are published, but \(count) are true")
+    }
 
     private var mayWait: Bool {
         if case .replica? = replicator.assignment?.role { false } else { !isStopped }

@@ -278,6 +278,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         while isStepDue {
             isStepDue = false
             if store.isSwitchingFlushes { continueFlushSwitch() }
+            publishReplicaOffsets()
             member.noteAcknowledged()
             let movesKeys = !store.areKeysBusy && (mover.isBusy || keyMover.isBusy)
             if movesKeys {
@@ -370,6 +371,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         member.checkInvariants()
         mover.checkInvariants()
         waiters.checkInvariants()
+        checkReplicaOffsets()
         keyMover.checkInvariants()
         precondition(!isStepping, "a step has not ended")
         precondition(!needsTicks || timers.isSet(.tick), "the links have no timer")

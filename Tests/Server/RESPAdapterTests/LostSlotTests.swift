@@ -117,6 +117,9 @@ import Testing
     @Test func `WAIT counts no replica for a write from before a failover`() async throws {
         let node = try await TestNode.start(Self.healthy, replicas: PromptReplicas())
         let client = try await node.client()
+        var offsets = ReplicaOffsets()
+        offsets.add(.max)
+        node.control.published.effects.noteAcknowledged(offsets)
         try await client.expect("SET", "b", "1", is: ok)
         try await client.expect("WAIT", "1", "0", is: ":1\r\n")
         carryOut(.otherPrimary, at: node)

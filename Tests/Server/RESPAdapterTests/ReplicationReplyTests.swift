@@ -77,7 +77,8 @@ import Testing
         fixture.tls[ClusterFixture.replica] = TLSPorts(resp: 7_104, http: 8_104)
         let status = Links(isPrimary: node == ClusterFixture.first).status
         for isTLS in [false, true] {
-            let picture = ReplicationPicture(fixture.view(of: fixture.state), status, isTLS: isTLS)
+            let shard = OwnShard(fixture.view(of: fixture.state))
+            let picture = ReplicationPicture(shard, status, isTLS: isTLS)
             var role = ReplyWriter(capacity: 64)
             var info = InfoText()
             picture.writeRole(into: &role)

@@ -1,3 +1,5 @@
+import ClusterService
+import DataPath
 import RESPAdapter
 import Testing
 
@@ -65,6 +67,26 @@ import Testing
             try await client.expect("EVALSHA", digest, "0", begins: "-NOSCRIPT ")
             try await client.expect("EVAL", "return 1", "0", is: ":1\r\n")
             try await client.expect("EVALSHA", digest, "0", is: ":1\r\n")
+        }
+    }
+
+    /// The replicas of the test node never answer, so each count comes from the offsets.
+    @Test func `WAIT answers from the published offsets if they are enough`() async throws {
+        try await withNode { node, client in
+            let effects = node.control.published.effects
+            var offsets = ReplicaOffsets()
+            offsets.add(10)
+            offsets.add(20)
+            effects.noteAcknowledged(offsets)
+            effects.write(through: 10)
+            try await client.expect("WAIT", "1", "0", is: ":2\r\n")
+            try await client.expect("WAIT", "2", "0", is: ":2\r\n")
+            try await client.expect("WAIT", "3", "1", is: ":0\r\n")
+            effects.write(through: 11)
+            try await client.expect("WAIT", "2", "1", is: ":0\r\n")
+            effects.write(through: 21)
+            try await client.expect("WAIT", "0", "0", is: ":0\r\n")
+            try await client.expect("WAIT", "1", "1", is: ":0\r\n")
         }
     }
 

@@ -38,6 +38,7 @@ package final class EffectProgress: Sendable {
     private let listeners = Mutex<[@Sendable () -> Void]>([])
     private let sent = Atomic<UInt64>(unlimited)
     private let sender = Mutex(Sender())
+    private let acknowledged = Mutex<ReplicaOffsets?>(nil)
     let groupCommit = Mutex(GroupCommit())
     /// The written offset. Every write changes it, so it is padded to a cache line of its own, to
     /// avoid false sharing with the fields that each reply reads.
@@ -156,6 +157,14 @@ package final class EffectProgress: Sendable {
     /// Records the offset sent to all replicas that keep up; ``unlimited`` if there is no such
     /// replica.
     package func noteSent(through offset: UInt64) { sent.store(offset, ordering: .releasing) }
+
+    /// As of the last step of the data thread; nil before the first.
+    package var replicaOffsets: ReplicaOffsets? { acknowledged.withLock { $0 } }
+
+    /// Call it before the replies that these offsets allow are released.
+    package func noteAcknowledged(_ offsets: ReplicaOffsets) {
+        acknowledged.withLock { $0 = offsets }
+    }
 
     // MARK: Following
 

@@ -214,8 +214,6 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         return status
     }
 
-    package var hasNoLinks: Bool { published.withLock { $0?.replicas.isEmpty == true } }
-
     package func position() async -> ReplicationPosition? {
         await withCheckedContinuation { continuation in
             onLoop { dataLoop in

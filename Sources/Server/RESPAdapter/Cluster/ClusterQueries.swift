@@ -25,11 +25,11 @@ enum ClusterQueries {
     }
 
     static func myShardID(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
-        guard let node = request.view.lastKnown.selfNode else {
+        guard let id = request.ownFacts.shardID else {
             let error = ClusterError.notReady("the node is starting, or joining a cluster")
             throw .line(RESPErrorTable.line(for: error))
         }
-        reply.bulk(text: "\(node.shard)")
+        reply.bulk(text: id)
     }
 
     /// Both directions for each peer that was heard and is there. Buffers are not counted;

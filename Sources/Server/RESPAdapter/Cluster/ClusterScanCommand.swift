@@ -18,7 +18,7 @@ enum ClusterScanCommand {
         let options = try Options(request)
         let cursor = try cursor(of: request, in: options.slot)
         // An empty scan would pass for that of a cluster without keys.
-        guard request.view.refusalOfKeys == nil else {
+        guard !request.ownFacts.refusesKeys else {
             throw .line("CLUSTERDOWN The cluster is down")
         }
         var scan = KeyScan(

@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import Keyspace
 import RESPCodec
@@ -10,9 +11,10 @@ enum ReplicationCommands {
     private static let longestWait = Duration.seconds(3_600)
 
     static func role(_ request: Request, into reply: inout ReplyWriter) {
-        let status = request.server.service.replicas.status
+        let server = request.server
         ReplicationPicture(
-            request.view, status, as: request.server.standalone, isTLS: request.sender.isTLS
+            server.topology.ownShard.value(server.published), server.service.replicas.status,
+            as: server.standalone, isTLS: request.sender.isTLS
         ).writeRole(into: &reply)
     }
 
@@ -33,8 +35,13 @@ enum ReplicationCommands {
         let deadline = try Self.deadline(of: request, client)
         // A transaction waits for nobody, and its own writes are not on their way yet.
         guard !client.isInExec, !client.mayHaveLostWrite else { return reply.integer(0) }
-        // Some clients send `WAIT` behind each write, with the number of replicas that they know.
-        if count <= 0, request.server.service.replicas.hasNoLinks { return reply.integer(0) }
+        // Some clients send `WAIT` after each write. With `sync`, the replicas have it by then.
+        let effects = request.server.serving.effects
+        if let known = effects.replicaOffsets?.count(at: effects.writtenOffset), known >= count,
+            known == 0 || client.holdsLeaseOfWrite
+        {
+            return reply.integer(known)
+        }
         client.block(
             on: PendingReply { .copies(await $0.replicas.wait(for: count, until: deadline)) })
     }
@@ -66,12 +73,26 @@ enum ReplicationCommands {
         guard !client.isInExec, !client.mayHaveLostWrite else {
             return reply.raw("*2\r\n:0\r\n:0\r\n")
         }
+        if count == 0, let isFlushed = isFlushedAlone(client), isFlushed || local == 0 {
+            return reply.raw(isFlushed ? "*2\r\n:1\r\n:0\r\n" : "*2\r\n:0\r\n:0\r\n")
+        }
         let pending = PendingReply { service in
             let (here, replicas) = await service.replicas.waitForFlush(
                 here: local == 1, on: Int(count), until: deadline)
             return .several([.success(.copies(here ? 1 : 0)), .success(.copies(replicas))])
         }
         client.block(on: pending)
+    }
+
+    /// Whether this node's disk has all writes. Nil if only the data thread can answer, because it
+    /// has to ask replicas or the disk for a flush.
+    private static func isFlushedAlone(_ client: Client) -> Bool? {
+        let effects = client.server.serving.effects
+        guard effects.replicaOffsets?.count == 0 else { return nil }
+        guard client.server.persistence != nil else { return false }
+        let flushed = effects.flushedOffset
+        guard flushed != EffectProgress.unlimited, client.holdsLeaseOfWrite else { return nil }
+        return flushed >= effects.writtenOffset
     }
 
     /// Reads the last argument as a timeout in milliseconds.

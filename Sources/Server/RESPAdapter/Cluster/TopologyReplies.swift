@@ -46,6 +46,8 @@ final class TopologyReplies: Sendable {
     }
     let identityInfo = ViewCache { view, _ in RESPAdapter.identityInfo(view.lastKnown) }
     let ownFacts = ViewCache { view, _ in OwnFacts(view) }
+    let ownShard = ViewCache { view, _ in OwnShard(view) }
+    let lastKnownShard = ViewCache { view, _ in OwnShard(view.lastKnown) }
     private let cache = Mutex(Cache())
 
     /// Writes the reply of this kind to the latest view, in the protocol version of `reply`.
@@ -86,14 +88,19 @@ final class TopologyReplies: Sendable {
     }
 }
 
-/// The facts about this node that `HELLO`, `WAIT` and `CLUSTER MYID` need from the view.
-struct OwnFacts: Sendable {
+/// The facts about this node that frequent commands need from the view.
+final class OwnFacts: Sendable {
     let id: String
+    /// Nil while the node starts or joins.
+    let shardID: String?
     let zone: String
     let isReplica: Bool
+    let refusesKeys: Bool
 
     init(_ view: ClusterView) {
         id = "\(view.selfID)"
+        shardID = view.lastKnown.selfNode.map { "\($0.shard)" }
+        refusesKeys = view.refusalOfKeys != nil
         zone = view.selfZone
         isReplica = view.state.role(of: view.selfID) == .replica
     }

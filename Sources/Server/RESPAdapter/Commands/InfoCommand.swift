@@ -82,9 +82,9 @@ struct InfoCommand {
         case .latencystats: StatisticsInfo(server).writePercentiles(to: &info)
         case .replication:
             info.section("Replication")
-            let view = server.published.view.lastKnown
+            let shard = server.topology.lastKnownShard.value(server.published)
             let status = server.service.replicas.status
-            ReplicationPicture(view, status, as: server.standalone, isTLS: sender.isTLS)
+            ReplicationPicture(shard, status, as: server.standalone, isTLS: sender.isTLS)
                 .writeInfo(to: &info)
         case .cpu: writeCPU(to: &info)
         case .modules: info.section("Modules")

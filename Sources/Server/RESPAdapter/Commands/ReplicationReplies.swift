@@ -7,11 +7,37 @@ import DataPath
 import EmberCluster
 import RESPCodec
 
+/// A node's part in its shard, as a view shows it.
+final class OwnShard: Sendable {
+    fileprivate let id: ShardID?
+    fileprivate let durability: ClusterSettings.Durability
+    /// The other members of the shard that are in sync.
+    fileprivate let inSyncCount: Int
+    /// Nil if this node is the primary itself, or none is known.
+    fileprivate let primary: ClusterNode?
+    /// The same for the keyspace `databases`.
+    fileprivate let primaryOfDatabases: ClusterNode?
+    fileprivate let nodes: OrderedTable<ClusterNode>
+
+    init(_ view: ClusterView) {
+        let state = view.withPreview.state
+        let selfID = view.selfID
+        let shard = state.nodes[selfID].flatMap { state.shards[$0.shard] }
+        func other(_ node: ClusterNode?) -> ClusterNode? {
+            node?.id == selfID ? nil : node?.forClients
+        }
+        id = shard?.id
+        durability = state.settings.durability
+        inSyncCount = (shard?.activeInSync ?? []).count { $0.node != selfID }
+        primary = other(shard.flatMap { state.nodes[$0.primary] })
+        primaryOfDatabases = other(state.primary(of: Database.zero.slot))
+        nodes = state.nodes
+    }
+}
+
 /// A node's part in its shard, from the log, and what its links know.
 struct ReplicationPicture {
-    private let durability: ClusterSettings.Durability
-    /// The other members of the shard that are in sync.
-    private let inSyncCount: Int
+    private let shard: OwnShard
     private let status: ReplicationStatus?
     /// Nil on a primary.
     private let primary: NodeAddress?
@@ -22,25 +48,15 @@ struct ReplicationPicture {
     ///     spare or a primary without a lease shows itself as a replica whose link is down.
     ///   - isTLS: Whether the client speaks TLS. It gets the ports of its own kind.
     init(
-        _ view: ClusterView, _ status: ReplicationStatus?, as role: StandaloneRole? = nil,
-        isTLS: Bool
+        _ shard: OwnShard, _ status: ReplicationStatus?, as role: StandaloneRole? = nil, isTLS: Bool
     ) {
-        let view = view.withPreview
-        // Each access to the state of a view copies it.
-        let state = view.state
-        let shard = view.selfNode.flatMap { state.shards[$0.shard] }
-        durability = state.settings.durability
-        inSyncCount = (shard?.activeInSync ?? []).count { $0.node != view.selfID }
-        let status = status?.shard == shard?.id ? status : nil
+        self.shard = shard
+        let status = status?.shard == shard.id ? status : nil
         self.status = status
-        let leader =
-            role == nil
-            ? shard.flatMap { state.nodes[$0.primary] }
-            : state.primary(of: Database.zero.slot)
-        let other = leader?.id == view.selfID ? nil : leader?.forClients.address(forTLS: isTLS)
+        let other = (role == nil ? shard.primary : shard.primaryOfDatabases)?.address(forTLS: isTLS)
         primary = role?.isPrimary == false ? other ?? Self.unknownPrimary : other
         replicas = (status?.replicas ?? []).compactMap { link in
-            state.nodes[link.node].map { ($0.forClients.address(forTLS: isTLS), link) }
+            shard.nodes[link.node].map { ($0.forClients.address(forTLS: isTLS), link) }
         }
     }
 
@@ -85,8 +101,7 @@ struct ReplicationPicture {
 
     func writeInfo(to info: inout InfoText) {
         if let primary { writeLink(to: primary, &info) } else { writeReplicas(&info) }
-        info.field(
-            "ember_durability", durability == .sync ? "sync" : "async")
+        info.field("ember_durability", shard.durability == .sync ? "sync" : "async")
         if let guarantee = status?.guarantee {
             info.field("ember_guarantee", text: guarantee.rawValue)
         }
@@ -108,7 +123,7 @@ struct ReplicationPicture {
         info.field("role", "master")
         info.field("connected_slaves", replicas.count)
         // Redis counts those that its own rule for writes accepts.
-        info.field("min_slaves_good_slaves", inSyncCount)
+        info.field("min_slaves_good_slaves", shard.inSyncCount)
         for (number, replica) in replicas.enumerated() {
             let address = replica.address
             let state = replica.link.link == .connected ? "online" : "send_bulk"

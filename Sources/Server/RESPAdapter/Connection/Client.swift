@@ -75,6 +75,12 @@ struct Client {
     var mayHaveLostWrite: Bool {
         connection.outbound.writeLease.map { $0.primarySince != gate.routing.primarySince } == true
     }
+    /// Whether the client's last write is still part of the shard's data for sure.
+    var holdsLeaseOfWrite: Bool {
+        guard let lease = connection.outbound.writeLease else { return true }
+        let now = NodeClock.now()
+        return lease.verdict(at: now) { ServingGate(server.serving, at: now) } == .send
+    }
     /// Whether the client sends nothing more, or the server stops.
     var isLeaving: Bool { connection.inbound.closesWhenServed }
     /// Whether the buffers of all clients have reached their limit.
