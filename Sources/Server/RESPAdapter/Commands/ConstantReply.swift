@@ -1,7 +1,7 @@
 import RESPCodec
 import Synchronization
 
-/// A large reply that never changes. It is composed at its first use in each protocol version.
+/// A reply that never changes. It is composed at its first use in each protocol version.
 final class ConstantReply: Sendable {
     private let compose: @Sendable (inout ReplyWriter) -> Void
     private let composed = Mutex<[RESPVersion: [UInt8]]>([:])

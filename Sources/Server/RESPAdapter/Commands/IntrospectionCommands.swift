@@ -13,6 +13,10 @@ enum IntrospectionCommands {
     private static let allInfo = ConstantReply { table.describeAll(into: &$0) }
     private static let allDocs = ConstantReply { CommandDocs.describe(table.topLevel, into: &$0) }
     private static let allNames = ConstantReply { write(namesOf: listed, into: &$0) }
+    private static let infos = Dictionary(
+        uniqueKeysWithValues: listed.map(\.id).map { id in
+            (id, ConstantReply { table.describe(id, into: &$0) })
+        })
 
     /// The command of a name such as `get` or `cluster|nodes`.
     private static func command(named name: UnsafeRawBufferPointer) -> CommandID? {
@@ -34,7 +38,7 @@ enum IntrospectionCommands {
         reply.array(request.count - 2)
         for position in 2..<request.count {
             if let id = command(named: request.frame[position]) {
-                table.describe(id, into: &reply)
+                infos[id]?.write(into: &reply) ?? table.describe(id, into: &reply)
             } else {
                 reply.null()
             }

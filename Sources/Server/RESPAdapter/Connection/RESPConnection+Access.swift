@@ -59,28 +59,15 @@ struct ConnectionAccess {
     /// - Returns: False if there were none.
     mutating func endLimits() -> Bool { exchange(&hasLimits, with: false) }
 
-    /// Checks a login against the users of this moment, and makes it that of the connection.
+    /// Makes a checked login that of the connection.
     ///
-    /// - Parameters:
-    ///   - claimed: Nil for whoever the client is without `AUTH`.
-    ///   - generation: Read before `table`.
-    ///   - compile: Returns the permissions of a user.
-    /// - Returns: Nil unless the client is logged in now.
-    mutating func renew(
-        _ claimed: Login?, certificateName: String?, in table: AccessTable, generation: UInt64,
-        compile: (User) -> Permissions
-    ) -> User? {
-        var valid = claimed.flatMap(table.renewed).flatMap { table.hasRoleOfUser($0) ? $0 : nil }
-        if claimed == nil, !isRevoked {
-            valid = certificateName.flatMap { table.login(certificateName: $0) } ?? table.anonymous
-        }
-        let user = valid.flatMap { table.user(named: $0.principal.name) }
+    /// - Parameter grant: Nil if the client is not logged in any more.
+    mutating func renew(_ grant: Grant?, generation: UInt64) {
         self.generation = generation
-        login = user == nil ? nil : valid.map(table.session)
-        permissions = user.map(compile)
+        login = grant?.login
+        permissions = grant?.permissions
         isUnrestricted = !isConfined && permissions?.isUnrestricted == true
-        if user != nil { replyByteCount = 0 }
-        return user
+        if grant != nil { replyByteCount = 0 }
     }
 
     mutating func revoke() { isRevoked = true }
@@ -123,24 +110,28 @@ extension RESPConnection {
     private func adopt(_ login: Login?) {
         let generation = server.access.gate.generation
         let former = access.permissions
-        let user = access.renew(
-            login, certificateName: info.details.withLock { $0.certificateName },
-            in: server.access.gate.table, generation: generation,
-            compile: server.access.permissions)
-        let rights = ClientRights(access.permissions, generation: generation)
+        let grant =
+            login == nil && access.isRevoked
+            ? nil : server.access.grant(for: claim(of: login), generation: generation)
+        access.renew(grant, generation: generation)
         info.details.withLock { details in
-            details.user = user?.name ?? User.defaultName
-            details.rights = rights
-            switch user == nil ? nil : login?.credential {
+            details.user = grant?.login.principal.name ?? User.defaultName
+            details.rights = grant?.rights ?? ClientRights(generation: generation)
+            switch grant == nil ? nil : login?.credential {
             case .password(let hash)?: details.password = hash
             // The session of `default` stands for its earlier login.
             case .session?: break
             case .some(.none), .token?, .certificate?, nil: details.password = nil
             }
         }
-        user == nil ? beginLimits() : endLimits()
-        if login != nil, user == nil { revoke() }
+        grant == nil ? beginLimits() : endLimits()
+        if login != nil, grant == nil { revoke() }
         if access.permissions !== former { checkStreams() }
+    }
+
+    private func claim(of login: Login?) -> Grant.Claim {
+        if let login { return .login(login) }
+        return info.details.withLock { $0.certificateName }.map { .certificate($0) } ?? .anonymous
     }
 
     /// The client gets no further push, and the connection closes after its replies.
@@ -164,10 +155,10 @@ extension RESPConnection {
     func wouldBeRevoked(in table: AccessTable, compile: (User) -> Permissions) -> Bool {
         guard !access.isRevoked else { return false }
         var next = access
-        let user = next.renew(
-            access.login, certificateName: info.details.withLock { $0.certificateName }, in: table,
-            generation: access.generation, compile: compile)
-        return access.login != nil && user == nil || !allowsCopy(under: next)
+        let grant = Grant(
+            claim(of: access.login), in: table, generation: access.generation, compile: compile)
+        next.renew(grant, generation: access.generation)
+        return access.login != nil && grant == nil || !allowsCopy(under: next)
             || next.permissions !== access.permissions && !allowsStreams(under: next.permissions)
     }
 

@@ -85,10 +85,12 @@ final class KeyEventDispatcher: KeyEventSink {
             change(&delivery.table)
             for invalidation in delivery.table.apply(KeyEvents()) { send(invalidation, in: server) }
         }
-        updateStore(of: server)
+        if readTable({ $0.clientCount }) > 0 { updateStore(of: server) }
     }
 
-    private func updateStore(of server: ServerContext) {
+    /// Asks the store for the events that are needed now. A change locks all partitions, so it is
+    /// left to ``IOThread/watchLease()`` when the last client stops tracking: the next may follow.
+    func updateStore(of server: ServerContext) {
         reporting.withLock { reporting in
             let wanted = delivery.withLock { ($0.classes, $0.table.clientCount > 0) }
             guard wanted != reporting else { return }

@@ -299,7 +299,7 @@ final class IOThread: @unchecked Sendable {
             isDue.leaseCheck = false
             refresh()
             let hasCaches = server.keyEvents.readTable { $0.clientCount } > 0
-            if hasCaches { closeStaleCaches() }
+            if hasCaches { closeStaleCaches() } else { server.keyEvents.updateStore(of: server) }
             if hasCaches || standalone?.isPrimary == true { watchLease() }
         }
     }

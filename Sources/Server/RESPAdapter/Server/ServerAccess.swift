@@ -17,9 +17,16 @@ final class ServerAccess: Sendable {
         var formerPasswords: [SecretHash] = []
     }
 
+    /// The grants under one ``AccessGate/generation``.
+    private struct Grants {
+        var generation: UInt64 = 0
+        var byClaim: [Grant.Claim: Grant] = [:]
+    }
+
     let gate: AccessGate
     let log = Mutex(AccessLog())
     private let entries = Mutex<[String: Entry]>([:])
+    private let grants = Mutex(Grants())
     /// The connections without a login, by id.
     private let unauthenticated = Mutex<[UInt64: any Channel]>([:])
     /// Nil unless the server runs.
@@ -84,6 +91,22 @@ final class ServerAccess: Sendable {
             entries[user.name]?.permissions = permissions
         }
         return permissions
+    }
+
+    /// Checks a claim against the users of this moment, once for all connections that make it.
+    ///
+    /// - Parameter generation: ``AccessGate/generation``, just read.
+    func grant(for claim: Grant.Claim, generation: UInt64) -> Grant? {
+        let known = grants.withLock { $0.generation == generation ? $0.byClaim[claim] : nil }
+        if let known { return known }
+        let grant = Grant(claim, in: gate.table, generation: generation, compile: permissions)
+        // The users and tokens limit the number of logins, but nothing limits that of certificates.
+        if case .certificate = claim { return grant }
+        grants.withLock { grants in
+            if grants.generation < generation { grants = Grants(generation: generation) }
+            if grants.generation == generation { grants.byClaim[claim] = grant }
+        }
+        return grant
     }
 
     // MARK: Connections without a login
