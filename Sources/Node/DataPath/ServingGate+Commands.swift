@@ -42,10 +42,12 @@ extension ServingGate {
         in keyspace: EmbeddedKeyspace<some PartitionAccess>, into reply: inout ReplyWriter
     ) -> Admission {
         var memory = Admission.admitted
-        if call.command.mayNeedMemory {
-            memory = admitGrowth(
-                of: call.arguments.byteCount + call.arguments.uncompressedByteCount, in: call.slot,
-                mayNeedMore: call.command.mayOutgrowRequest, keyspace, now: call.time)
+        let byteCount = call.arguments.byteCount + call.arguments.uncompressedByteCount
+        if call.command.mayNeedMemory,
+            !keyspace.hasShare(
+                for: byteCount, in: call.slot, mayNeedMore: call.command.mayOutgrowRequest)
+        {
+            memory = Admission(keyspace.makeRoom(for: byteCount, in: evictionScope(now: call.time)))
         }
         guard memory != .postponed else { return .postponed }
         return keyspace.withUnit(.slot(call.slot)) { unit in

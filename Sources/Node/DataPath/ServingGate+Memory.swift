@@ -67,10 +67,17 @@ extension CommandThread {
         let store = store
         if store.hasShare(for: byteCount, in: slot, mayNeedMore: mayNeedMore) { return .admitted }
         let scope = gate.evictionScope(now: wallMilliseconds)
-        return switch store.makeRoom(for: byteCount, in: scope) {
-        case .enough: .admitted
-        case .afterEviction: .postponed
-        case .exhausted: .refused
-        }
+        return Admission(store.makeRoom(for: byteCount, in: scope))
+    }
+}
+
+extension Admission {
+    init(_ verdict: MemoryVerdict) {
+        self =
+            switch verdict {
+            case .enough: .admitted
+            case .afterEviction: .postponed
+            case .exhausted: .refused
+            }
     }
 }
