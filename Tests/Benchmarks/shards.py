@@ -14,6 +14,8 @@ from Tests.System.Support.processes import entered, wait_until
 from Tests.System.Support.servers import Node, Peer, Server
 from Tests.System.Support.tools import needing, require_root, run
 
+DISK_MIB = 1_024
+
 
 @contextlib.contextmanager
 def journaled_disk() -> Iterator[pathlib.Path]:
@@ -23,7 +25,10 @@ def journaled_disk() -> Iterator[pathlib.Path]:
     image, disk = directory / "disk.img", directory / "disk"
     with clean_up(REMOVE_DIRECTORY, directory):
         disk.mkdir()
-        run("mkfs.ext4", "-q", "-E", "lazy_journal_init", image, "4G")
+        # In a sparse image the first write to a block is slower, which a disk's is not. That would
+        # handicap servers that append to their files.
+        run("dd", "if=/dev/zero", f"of={image}", "bs=1M", f"count={DISK_MIB}", "conv=fsync")
+        run("mkfs.ext4", "-q", "-E", "nodiscard,lazy_journal_init,lazy_itable_init", image)
         with needing("loop devices"):
             run("mount", "-o", "loop,noinit_itable", image, disk)
         (disk / "data").mkdir(0o700)

@@ -1,6 +1,7 @@
 """The part `commands`: runs each row on a node and on the peers, which all have the same keys."""
 
 import fnmatch
+import gc
 import itertools
 import random
 import time
@@ -44,7 +45,7 @@ class Case:
             seconds = [cost / 1e6 for cost in costs.values()]
             total = (time.process_time() - start) / tried + sum(seconds)
             steps = min(TIMED_SECONDS / min(seconds), BATCH_SECONDS_MAX / total, self.count_max)
-            self.count = max(STEPS_MIN, int(steps))
+            self.count = max(tried, int(steps))
             # The first batch only warms the servers up.
             if attempt > 0 and self.count < 2 * tried:
                 return costs
@@ -119,6 +120,8 @@ def measure(options, ranking):
         return
     with lone_servers(*peers().values()) as servers:
         cases = list(prepare(servers, options, ranking))
+        # Otherwise the collector would walk all slots again and again.
+        gc.freeze()
         if options.profile:
             for case in surviving(cases, Case.calibrate, ranking):
                 case.profile(options.profile)
