@@ -21,15 +21,39 @@ REQUESTS_MAX, ROW_SECONDS = 300, 0.15
 REFERENCE = "/v1/topology"
 # These may cost so many times the reference.
 BOUNDED, FACTOR_MAX = ("/v1/slots", "/v1/keyslot"), 3
-# The reads without a row, because they never end, or need a replica or an archive.
-LEFT_OUT = re.compile(r"/v1/events|/role/|/v1/(archive|backups|restore_points)\b|failover_preview")
+# The reads without a row, because they never end, or need a replica, an archive or the leader.
+LEFT_OUT = re.compile(r"/v1/events|/role/(replica|leader)|/v1/(archive|backups|restore_points)\b")
 
 
-def writes(node):
+def create_resources(cluster, keys):
+    """Returns the parameter of each route that then has something to read."""
+    Router(cluster)(("SET", keys.value(), keys.value()) for _ in range(keys.count))
+    cluster.call("PUT", f"/v1/users/{USER}", {"role": "viewer"})
+    cluster.call("POST", "/v1/tokens", {"name": "kept", "user": USER})
+    cluster.call("PUT", "/v1/function_libraries/breadth", {"code": LIBRARY.decode()})
+    analysis = cluster.call("POST", "/v1/key_operations?wait=30s", {"action": "analyze"})["id"]
+    node = cluster.nodes[0]
+    return {"/v1/nodes/{id}": node.id, "/v1/shards/{id}": node.shard_id,
+            "/v1/slots/{slot}": keys.random.randrange(5_000), "/v1/users/{name}": USER,
+            "/v1/tokens/{name}": "kept", "/v1/function_libraries/{name}": "breadth",
+            "/v1/operations/{id}": analysis, "/v1/key_operations/{id}": analysis,
+            "/console/{file}": "api.js"}
+
+
+def writes(node, other):
     """By title: requests that together leave the cluster as it was."""
-    user, library = "/v1/users/application", "/v1/function_libraries/breadth"
-    pause = "/v1/cluster/pauses/autopilot"
+    user, autopilot = "/v1/users/application", "/v1/cluster/pauses/autopilot"
+    library = "/v1/function_libraries/breadth"
     in_an_hour = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 3_600))
+    previews = {
+        "/v1/migrations": {"slots": [{"start": 0, "end": 99}], "target_shard_id": other.shard_id},
+        "/v1/rebalances": {"excluded_shard_ids": [other.shard_id]},
+        "/v1/drains": {"node_id": other.id},
+        "/v1/maintenance_windows": {"node_ids": [other.id]},
+        "/v1/key_operations": {"action": "delete", "pattern": "xa*"},
+        "/v1/clients/close": {"user": USER},
+        "/v1/cluster/plan": None,
+    }
     return {
         "PATCH /v1/cluster/config":
             [("PATCH", "/v1/cluster/config", {"slow_latency_ms": ms}) for ms in (200, 300)],
@@ -40,19 +64,17 @@ def writes(node):
         "POST and DELETE /v1/tokens":
             [("POST", "/v1/tokens", {"name": "breadth", "user": USER}),
              ("DELETE", "/v1/tokens/breadth", None)],
-        "PUT and DELETE /v1/function_libraries/{name}":
-            [("PUT", library, {"code": LIBRARY.decode()}), ("DELETE", library, None)],
+        "DELETE and PUT /v1/function_libraries/{name}":
+            [("DELETE", library, None), ("PUT", library, {"code": LIBRARY.decode()})],
         "PUT and DELETE /v1/cluster/pauses/{scope}":
-            [("PUT", pause, {"reason": "a benchmark", "expires_at": in_an_hour}),
-             ("DELETE", pause, None)],
-    }
+            [("PUT", autopilot, {"reason": "a benchmark", "expires_at": in_an_hour}),
+             ("DELETE", autopilot, None)],
+    } | {f"POST {path}, dry run": [("POST", f"{path}?dry_run=true", body)]
+         for path, body in previews.items()}
 
 
-def reads(node, keys):
+def reads(node, known, keys):
     """The GET routes of the node's own specification, but for those of things that do not exist."""
-    known = {"/v1/nodes/{id}": node.id, "/v1/shards/{id}": node.shard_id,
-             "/v1/slots/{slot}": keys.random.randrange(5_000), "/v1/users/{name}": USER,
-             "/console/{file}": "api.js"}
     found = {}
     for route, methods in node.get("/openapi.json")["paths"].items():
         path = route
@@ -110,9 +132,8 @@ def show(costs, ranking):
 def measure(options, ranking):
     keys = Strings(KEYS, options.seed)
     with Cluster(has_spec=True, persistence="none", **with_secret()) as cluster:
-        Router(cluster)(("SET", keys.value(), keys.value()) for _ in range(keys.count))
-        cluster.call("PUT", f"/v1/users/{USER}", {"role": "viewer"})
-        rows = reads(cluster.nodes[0], keys) | writes(cluster.nodes[0])
+        known = create_resources(cluster, keys)
+        rows = reads(cluster.nodes[0], known, keys) | writes(*cluster.nodes[:2])
         costs = {title: [] for title in rows if ranking.wants(f"api: {title}")}
         if costs:
             costs[f"GET {REFERENCE}"] = []
