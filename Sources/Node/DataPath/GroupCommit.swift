@@ -22,6 +22,9 @@ package struct GroupCommit: Sendable {
     /// At this level of the backoff, one flush in 32 is followed by a wait.
     private static var backoffLevelLimit: Int { 6 }
 
+    /// On a disk that is faster than this, smaller groups would only cost more system calls.
+    private static var shortestTurnLimit: Duration { .microseconds(250) }
+
     private var phase = Phase.idle
     /// The clients that have begun to wait for a write since the last flush began.
     private var writerCount = 0
@@ -29,6 +32,8 @@ package struct GroupCommit: Sendable {
     private var hasDeferred = false
     /// The duration of the last flush that had writers; nil before the first one.
     private var lastFlushTime: Duration?
+    /// The shorter of the last two flushes, so that one hiccup of the disk causes no long wait.
+    private var usualTime = Duration.zero
     /// Rises with each wait that times out, and falls with each one that succeeds.
     private var backoffLevel = 0
     /// The number of flushes after which there is no wait.
@@ -37,6 +42,10 @@ package struct GroupCommit: Sendable {
     package init() {}
 
     // MARK: Threads that write
+
+    /// How long a thread goes on executing requests after a write, before it adds its writers to a
+    /// group. In a longer turn, the disk and the replicas work while the thread executes the rest.
+    package var turnLimit: Duration { max(usualTime, Self.shortestTurnLimit) }
 
     /// Adds clients to the group of the next flush.
     ///
@@ -89,9 +98,8 @@ package struct GroupCommit: Sendable {
         guard case .flushing(let start, let releasedCount) = phase else { return }
         phase = .idle
         guard releasedCount > 0 else { return }
-        // The shorter of two flushes, so that one hiccup of the disk causes no long wait.
         let time = start.duration(to: now)
-        let usualTime = min(time, lastFlushTime ?? .zero)
+        usualTime = min(time, lastFlushTime ?? .zero)
         lastFlushTime = time
         let expectedCount = releasedCount + writerCount
         guard expectedCount > 1, usualTime > .zero else { return }

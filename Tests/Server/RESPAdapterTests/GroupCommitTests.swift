@@ -20,6 +20,8 @@ import Testing
         /// How long the next flush may wait; nil if it waits for a commit.
         var wait: Duration? { policy.deadline.map { max(.zero, now.duration(to: $0)) } }
 
+        var turnLimit: Duration { policy.turnLimit }
+
         func defers(_ writerCount: Int) -> Bool { policy.defersCommit(addingWriters: writerCount) }
 
         func awaitDeadline() { now = now.advanced(by: wait ?? .zero) }
@@ -39,6 +41,18 @@ import Testing
             #expect(!primary.defers(1))
             primary.flush()
         }
+    }
+
+    @Test func `a turn is cut when it has taken as long as a usual flush`() {
+        let primary = Primary()
+        func turnLimit(afterFlushOf time: Duration) -> Duration {
+            _ = primary.defers(1)
+            primary.flush(for: time)
+            return primary.turnLimit
+        }
+        #expect(turnLimit(afterFlushOf: .milliseconds(50)) == .microseconds(800))
+        #expect(turnLimit(afterFlushOf: .milliseconds(60)) == .milliseconds(50))
+        #expect(turnLimit(afterFlushOf: .microseconds(10)) == .microseconds(250))
     }
 
     @Test func `two groups of writers become one, and stay one`() {

@@ -24,6 +24,11 @@ extension EffectProgress {
         return true
     }
 
+    /// See ``GroupCommit/turnLimit``. Nil if no reply waits for the disk.
+    package var turnLimit: Duration? {
+        flushedOffset == Self.unlimited ? nil : groupCommit.withLock { $0.turnLimit }
+    }
+
     /// When the thread of the append-only log has to begin a flush even if nobody commits.
     package var flushDeadline: Instant? { groupCommit.withLock { $0.deadline } }
 

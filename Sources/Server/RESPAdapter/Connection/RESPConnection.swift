@@ -155,7 +155,10 @@ final class RESPConnection: ChannelInboundHandler {
         }
     }
 
-    func channelReadComplete(context: ChannelHandlerContext) { thread.flushLater(self) }
+    func channelReadComplete(context: ChannelHandlerContext) {
+        thread.flushLater(self)
+        thread.commitIfTurnIsLong()
+    }
 
     /// The loop has executed everything that was ready.
     func endTurn() {

@@ -43,6 +43,8 @@ final class HeldOutput: @unchecked Sendable {
     private var isCheckDue = false
     /// The clients that have begun to wait for a write in this turn.
     private var newWriterCount = 0
+    /// When these writers join a group, even if the turn goes on; nil for at its end.
+    private(set) var commitDeadline: Instant?
     /// Whether the last turn has left its writes to the next flush. No reply is delegated then,
     /// because that would commit them.
     private var isCommitDeferred = false
@@ -64,8 +66,12 @@ final class HeldOutput: @unchecked Sendable {
         if let first = replies.first?.condition, offset < first.offset { endDelegation() }
         let needs = connection.thread.dependencies
         let isOfWrite = needs.hasKeys && needs.hasWrite
-        if isOfWrite, connection.outbound.holdsOneReply { newWriterCount += 1 }
         let now = connection.thread.gate.refreshedAt
+        if isOfWrite, connection.outbound.holdsOneReply {
+            newWriterCount += 1
+            // A lone writer ends its turn anyway.
+            if newWriterCount == 2 { commitDeadline = effects.turnLimit.map(now.advanced) }
+        }
         replies.hold(
             Output(
                 connection: connection, bytes: bytes, offset: offset, isOfWrite: isOfWrite,
@@ -73,12 +79,13 @@ final class HeldOutput: @unchecked Sendable {
             until: offset, primarySince: needs.primarySince, at: now)
     }
 
-    /// Call it at the end of each turn.
+    /// Call it at the end of each turn, and at the ``commitDeadline``.
     ///
     /// - Returns: Whether the thread of the append-only log sends and commits the turn's writes.
     func defersCommit() -> Bool {
         isCommitDeferred = effects.defersCommit(addingWriters: newWriterCount)
         newWriterCount = 0
+        commitDeadline = nil
         return isCommitDeferred
     }
 

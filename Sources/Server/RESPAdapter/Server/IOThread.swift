@@ -351,18 +351,27 @@ final class IOThread: @unchecked Sendable {
         server.latency.add(.appendOnlyLogWrite, nanoseconds: nanoseconds)
     }
 
+    /// Call it between the requests of two connections.
+    @inline(__always)
+    func commitIfTurnIsLong() {
+        if let deadline = held.commitDeadline, gate.refreshedAt >= deadline { commitGroup() }
+    }
+
+    /// One write to each replica and one to the disk, for all commands so far. Replicas come first,
+    /// so that they work while this thread writes.
+    private func commitGroup() {
+        guard !held.defersCommit() else { return }
+        server.serving.effects.sendAll()
+        commit()
+    }
+
     private func flushAll() {
         // A command of this turn may have set the first expiry time.
         if let cycle = idleExpiry.take() {
             cycle.cancel()
             expireKeys()
         }
-        // One write to each replica and one to the disk, for all commands of the turn. Replicas
-        // come first, so that they work while this thread writes.
-        if !held.defersCommit() {
-            server.serving.effects.sendAll()
-            commit()
-        }
+        commitGroup()
         held.writeReleased(on: self)
         // Two lists in turn: a connection that flushes may be called back and ask again.
         assert(flushing.isEmpty, "a flush began within a flush")
