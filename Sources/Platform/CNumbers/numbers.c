@@ -2,7 +2,6 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <float.h>
 #include <math.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -77,31 +76,7 @@ long ember_write_six_places(double value, void *target) {
     return snprintf(target, EMBER_FIXED_BYTES, "%f", value);
 }
 
-// Reads up to 19 digits with an optional point. The digits and the power of ten are exact in 64
-// bits, so their quotient is rounded correctly.
-static bool parse_short_decimal(const char *text, long count, long double *value) {
-    if (LDBL_MANT_DIG < 64 || count == 0 || count > 21) return false;
-    uint64_t digits = 0, scale = 1;
-    int digit_count = 0;
-    bool is_negative = text[0] == '-', has_point = false;
-    for (long index = is_negative; index < count; index++) {
-        if (text[index] >= '0' && text[index] <= '9') {
-            digits = digits * 10 + (text[index] - '0');
-            digit_count++;
-            if (has_point) scale *= 10;
-        } else {
-            if (text[index] != '.' || has_point) return false;
-            has_point = true;
-        }
-    }
-    if (digit_count == 0 || digit_count > 19) return false;
-    long double magnitude = (long double)digits / scale;
-    *value = is_negative ? -magnitude : magnitude;
-    return true;
-}
-
 static bool parse_long_double(const char *text, long count, long double *value) {
-    if (parse_short_decimal(text, count, value)) return true;
     char copy[EMBER_FIXED_BYTES];
     if (count == 0 || count >= EMBER_FIXED_BYTES || isspace((unsigned char)text[0])) return false;
     memcpy(copy, text, count);
