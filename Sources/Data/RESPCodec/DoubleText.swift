@@ -80,8 +80,8 @@ private func writeDouble(_ value: Double, to text: UnsafeMutableRawBufferPointer
         target.copyMemory(from: word.utf8Start, byteCount: 3)
         return start + 3
     }
-    if let count = writeShort(magnitude, decimals: 6, scale: 1_000_000, to: target)
-        ?? writeShort(magnitude, decimals: 3, scale: 1_000, to: target)
+    if let count = writeShort(magnitude, decimals: 3, scale: 1_000, to: target)
+        ?? writeShort(magnitude, decimals: 6, scale: 1_000_000, to: target)
     {
         return start + count
     }

@@ -225,6 +225,11 @@ public struct ReplyWriter: ~Copyable {
         put(marker)
         if value >= 0, value < 10 {
             put(UInt8(truncatingIfNeeded: value) &+ UInt8(ascii: "0"))
+        } else if value >= 10, value < 100 {
+            // The length of most elements.
+            let small = UInt8(truncatingIfNeeded: value)
+            put(small / 10 &+ UInt8(ascii: "0"))
+            put(small % 10 &+ UInt8(ascii: "0"))
         } else {
             count &+= writeDecimal(value, to: base + count)
         }
