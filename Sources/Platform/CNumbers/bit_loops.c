@@ -12,11 +12,20 @@
 #endif
 
 CLONED long ember_count_ones(const void *words, long count) {
+    enum { BLOCK_WORDS = 128, LINE_WORDS = 8, PAGE_BYTES = 4096 };
+    const uint8_t *bytes = words;
     long ones = 0;
-    for (long index = 0; index < count; index++) {
-        uint64_t word;
-        memcpy(&word, (const uint8_t *)words + 8 * index, 8);
-        ones += __builtin_popcountll(word);
+    for (long start = 0; start < count; start += BLOCK_WORDS) {
+        long end = count - start < BLOCK_WORDS ? count : start + BLOCK_WORDS;
+        // The processor does not read ahead into the next page by itself.
+        for (long index = start; index < end; index += LINE_WORDS) {
+            __builtin_prefetch(bytes + 8 * index + PAGE_BYTES);
+        }
+        for (long index = start; index < end; index++) {
+            uint64_t word;
+            memcpy(&word, bytes + 8 * index, 8);
+            ones += __builtin_popcountll(word);
+        }
     }
     return ones;
 }

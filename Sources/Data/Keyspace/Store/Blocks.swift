@@ -19,6 +19,18 @@ func allocateBlock(byteCount: Int) -> UnsafeMutableRawPointer {
 @inline(__always)
 func deallocateBlock(_ block: UnsafeMutableRawPointer?) { ember_free(block) }
 
+/// Asks the processor for these bytes, so that it waits for all their cache lines together. A walk
+/// over records waits for one line after the other. The bytes need not exist.
+@inline(__always)
+func prefetchBytes(at start: UnsafeRawPointer, count: Int) {
+    var offset = 0
+    while offset < count {
+        ember_prefetch(start + offset)
+        offset &+= 64
+    }
+    ember_prefetch(start + (count &- 1))
+}
+
 /// The size of the block that jemalloc hands out for a request: a multiple of 16 bytes, and from
 /// 128 bytes to 64 KiB one of four sizes for each power of two.
 @inline(__always)

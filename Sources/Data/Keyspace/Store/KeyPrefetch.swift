@@ -130,17 +130,11 @@ extension Entry {
     }
 
     /// Asks for the object, or for the start of the value. The processor goes on by itself when a
-    /// command reads a longer one.
+    /// command reads a longer one. Most commands walk much of a packed collection.
     @inline(__always)
     fileprivate func prefetchValue() {
-        let start = isObject ? reference.toOpaque() : valueBase
-        let byteCount = isObject ? 64 : min(valueCount, 256)
-        var offset = 0
-        while offset < byteCount {
-            ember_prefetch(start + offset)
-            offset &+= 64
-        }
-        ember_prefetch(start + (byteCount &- 1))
+        guard !isObject else { return prefetchBytes(at: reference.toOpaque(), count: 128) }
+        prefetchBytes(at: valueBase, count: min(valueCount, type == .string ? 256 : 768))
     }
 }
 

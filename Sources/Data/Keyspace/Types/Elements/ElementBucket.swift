@@ -56,8 +56,13 @@ struct ElementBucket {
 
     // MARK: Reading
 
+    /// Asks for as many bytes as a usual bucket has. Reading its size would wait for memory.
+    @inline(__always)
+    func prefetch() { prefetchBytes(at: base, count: 256) }
+
     @inline(__always)
     func find(_ name: UnsafeRawBufferPointer, tag wanted: UInt8) -> Position? {
+        prefetch()
         var start = records
         for index in 0..<count {
             let record = ElementRecord(start: start, size: size(at: index))

@@ -150,7 +150,10 @@ struct ElementTable {
     @inline(__always)
     func forEach(_ body: (_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Void)
     {
-        for index in 0..<bucketCount { visit(index, body) }
+        for index in 0..<bucketCount {
+            if index &+ 2 < bucketCount { bucket(index &+ 2)?.prefetch() }
+            visit(index, body)
+        }
     }
 
     /// Visits one bucket. A scan from 0 to 0 visits every element that is there all the time, also
@@ -162,8 +165,14 @@ struct ElementTable {
         _ body: (_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Void
     ) -> UInt64 {
         let index = Self.bucketIndex(of: cursor, bucketCount: bucketCount)
-        let mask = Self.mask(bucketCount: bucketCount)
+        let next = self.cursor(after: cursor, bucket: index)
+        bucket(Self.bucketIndex(of: next, bucketCount: bucketCount))?.prefetch()
         visit(index, body)
+        return next
+    }
+
+    private func cursor(after cursor: UInt64, bucket index: Int) -> UInt64 {
+        let mask = Self.mask(bucketCount: bucketCount)
         let isSplit = index | (mask &+ 1) >> 1 < bucketCount
         let zeros = ~cursor & UInt64(isSplit ? mask : mask >> 1)
         guard zeros != 0 else { return 0 }
@@ -181,6 +190,7 @@ struct ElementTable {
         for _ in 0..<64 {
             index = Int.random(in: 0..<bucketCount, using: &generator)
             guard let bucket = bucket(index) else { continue }
+            bucket.prefetch()
             let drawn = Int.random(in: 0..<max(bound, bucket.count), using: &generator)
             if drawn < bucket.count { return bucket.position(at: drawn).record.pair }
         }
@@ -203,6 +213,7 @@ struct ElementTable {
         var visited = 0
         while visited < count, bytes < Self.drainByteLimit {
             bucketCount -= 1
+            if bucketCount >= 2 { bucket(bucketCount - 2)?.prefetch() }
             visit(bucketCount) { name, value in
                 body(name, value)
                 bytes += name.count + value.count + overhead + 1

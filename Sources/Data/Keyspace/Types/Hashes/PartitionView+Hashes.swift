@@ -60,15 +60,16 @@ extension PartitionView {
         let key = call.arguments[1]
         let name = call.arguments[2]
         let amount = call.arguments[3]
-        // Redis checks the increment before the key.
-        let alone = addFloats(nil, amount)
+        // Redis checks the increment before the key. A short finite double needs no trial sum.
+        let isUsual = amount.count <= 32 && parseDouble(amount)?.isFinite == true
+        let alone = isUsual ? nil : addFloats(nil, amount)
         guard alone != .invalidIncrement else {
             return reply.error("ERR value is not a valid float")
         }
         guard alone != .notFinite else { return reply.error("ERR value is NaN or Infinity") }
         guard let hash = findHash(call, writing: Self.oneField, into: &reply) else { return }
         let old = namedField(of: hash, call)
-        switch old.map({ addFloats($0.value, amount) }) ?? alone {
+        switch addFloats(old?.value, amount) {
         case .invalidIncrement, .invalidCurrent: reply.error("ERR hash value is not a float")
         case .notFinite: reply.error("ERR increment would produce NaN or Infinity")
         case .text(let text):

@@ -34,15 +34,16 @@ struct HyperLogLogRegisters {
     func forEachRaised<Failure>(
         _ body: (HyperLogLog.Register) throws(Failure) -> Void
     ) throws(Failure) {
-        for start in stride(from: 0, to: values.count, by: 8) {
-            var word = values.withUnsafeBytes {
-                $0.loadUnaligned(fromByteOffset: start, as: UInt64.self).littleEndian
-            }
-            while word != 0 {
-                let byte = word.trailingZeroBitCount / 8
-                try body(.init(index: start + byte, value: values[start + byte]))
-                word &= ~(0xFF &<< UInt64(8 * byte))
-            }
+        var start = 0
+        while let index = firstRaised(from: start) {
+            try body(.init(index: index, value: values[index]))
+            start = index + 1
+        }
+    }
+
+    private func firstRaised(from start: Int) -> Int? {
+        values.withUnsafeBytes {
+            Bitmap(bytes: $0).first(true, in: 8 * start..<8 * $0.count).map { $0 / 8 }
         }
     }
 

@@ -17,6 +17,8 @@ private struct SortedElements {
 
     init(of entry: Entry?) {
         guard let entry else { return }
+        bytes.reserveCapacity(512)
+        items.reserveCapacity(32)
         if entry.type == .list {
             forEachItem(ofList: entry) { append($0) }
         } else if entry.type == .set {

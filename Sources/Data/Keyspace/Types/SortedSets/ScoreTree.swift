@@ -181,6 +181,16 @@ private struct Node {
 
     // MARK: Searching
 
+    /// See ``ScoreRecords/position(of:)``. A leaf of a large set is seldom in the caches.
+    private func position(of bound: SortedSetBound) -> (rank: Int, offset: Int) {
+        read { records in
+            if let start = records.bytes.baseAddress {
+                prefetchBytes(at: start, count: min(records.bytes.count, Self.byteLimit))
+            }
+            return records.position(of: bound)
+        }
+    }
+
     /// The bytes are valid until the node changes.
     private var firstName: UnsafeRawBufferPointer {
         isLeaf ? read { $0.first.name } : children[0].firstName
@@ -216,7 +226,7 @@ private struct Node {
     }
 
     func rank(of bound: SortedSetBound) -> Int {
-        guard !isLeaf else { return read { $0.position(of: bound).rank } }
+        guard !isLeaf else { return position(of: bound).rank }
         let index = child(at: bound)
         var rank = children[index].rank(of: bound)
         for earlier in 0..<index { rank &+= children[earlier].count }
@@ -276,7 +286,7 @@ private struct Node {
     }
 
     private mutating func insertRecord(of member: ScoredMember, byteCount: Int) {
-        let offset = read { $0.position(of: .before(member)).offset }
+        let offset = position(of: .before(member)).offset
         if records.count + byteCount > records.capacity {
             records.reserveCapacity(records.count + byteCount + Self.spareByteCount)
         }
@@ -287,7 +297,7 @@ private struct Node {
     /// Splits a full leaf where the member belongs, so that ascending inserts leave full leaves.
     private mutating func splitLeaf(_ index: Int, around member: ScoredMember) {
         let leaf = children[index]
-        let (rank, offset) = leaf.read { $0.position(of: .before(member)) }
+        let (rank, offset) = leaf.position(of: .before(member))
         let parts =
             switch rank {
             case 0: [Node(member), leaf]
@@ -306,7 +316,7 @@ private struct Node {
 
     mutating func remove(_ member: ScoredMember) {
         guard !isLeaf else {
-            let offset = read { $0.position(of: .before(member)).offset }
+            let offset = position(of: .before(member)).offset
             return removeRecords(offset..<offset + member.recordByteCount, count: 1)
         }
         let index = child(at: .behind(member))

@@ -5,6 +5,8 @@ import CNumbers
 struct Bitmap {
     let bytes: UnsafeRawBufferPointer
 
+    init(bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
+
     /// A missing key is an empty bitmap.
     init(_ entry: Entry?) { bytes = entry?.value ?? UnsafeRawBufferPointer(start: nil, count: 0) }
 
@@ -43,6 +45,8 @@ struct Bitmap {
         let blockWords = 32
         var start = words.lowerBound
         while start &+ blockWords <= words.upperBound {
+            // The processor does not read ahead into the next page by itself.
+            prefetchBytes(at: bytes.baseAddress! + (8 &* start &+ 4_096), count: 8 &* blockWords)
             var difference: UInt64 = 0
             for index in 0..<blockWords { difference |= word(start &+ index) ^ other }
             guard difference == 0 else { break }
