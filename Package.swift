@@ -287,7 +287,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", nioCore, nioPosix,
             logging, "CAllocator", "CCycles", "TransportSecurity", "LuaSandbox",
-            "AccessControl", "SecretHashing", "RDBFormat",
+            "AccessControl", "SecretHashing", "RDBFormat", "CMalloc",
         ]),
     Layer.server.target(
         "NodeRuntime",

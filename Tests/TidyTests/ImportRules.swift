@@ -92,7 +92,7 @@ enum ImportRules {
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", "NIOCore", "NIOPosix",
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "CCycles", "LuaSandbox",
             "TransportSecurity", "AccessControl", "SecretHashing", "Dispatch", "CAllocator",
-            "RDBFormat",
+            "RDBFormat", "CMalloc",
         ],
         "NodeRuntime": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",

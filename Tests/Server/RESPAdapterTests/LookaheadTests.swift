@@ -46,7 +46,9 @@ import Testing
 
     @Test func `only whole, valid arrays are read ahead`() {
         let partitions = LockedPartitions(seed: HashSeed(low: 1, high: 2))
-        var lookahead = RequestLookahead(limits: RequestLimits())
+        let counters = ThreadCounters(commandCount: 0)
+        defer { counters.deallocate() }
+        var lookahead = RequestLookahead(limits: RequestLimits(), counters: counters)
         let many = array("DEL" + String(repeating: " k", count: 128))
         for end in ["*2\r\n$3\r\nGET\r\n$9\r\nb", "GET b\r\n", "*0\r\n", "*1\r\n:1\r\n", many] {
             let text = ["GET a", "GET b c", "MGET d e", "ECHO f", "SET g h"].map(array).joined()
@@ -60,7 +62,9 @@ import Testing
 
     @Test func `a prefetch waits for no partition, and releases those that it took`() {
         let partitions = LockedPartitions(seed: HashSeed(low: 1, high: 2))
-        var lookahead = RequestLookahead(limits: RequestLimits())
+        let counters = ThreadCounters(commandCount: 0)
+        defer { counters.deallocate() }
+        var lookahead = RequestLookahead(limits: RequestLimits(), counters: counters)
         let busy = partitions.layout.partition(of: keySlot("k0"))
         _ = partitions.lock(busy)
         let text = (0..<20).map { array("GET k\($0)") }.joined()

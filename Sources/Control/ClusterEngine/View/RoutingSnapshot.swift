@@ -40,6 +40,9 @@ package final class RoutingSnapshot: Sendable {
     /// The route of each slot: 0 if it is unassigned, 1 if it is served here, one of the special
     /// codes below, or else 2 plus an index into ``targets``.
     private let owners: [UInt16]
+    /// One bit for each slot that is served here. Every command reads it, and unlike ``owners`` it
+    /// is small enough to stay in the processor's caches.
+    private let served: [UInt64]
     private static let pausedCode = UInt16.max
     private static let heldCode = UInt16.max - 1
     private static let openCode = UInt16.max - 2
@@ -144,6 +147,7 @@ package final class RoutingSnapshot: Sendable {
             }
             count = HashSlot.count
         }
+        served = Self.servedBits(of: owners)
         targets = coder.targets
         parameters = state.settings.parameters
         let settings = state.hasDatabases ? state.settings : remembered ?? state.settings
@@ -183,6 +187,7 @@ package final class RoutingSnapshot: Sendable {
         }
         hasPausedSlots = owners.contains { $0 >= Self.heldCode }
         self.owners = owners
+        served = Self.servedBits(of: owners)
         owned = other.owned
         closures = other.closures
         openRoutes = other.openRoutes
@@ -218,6 +223,14 @@ package final class RoutingSnapshot: Sendable {
         return bits
     }
 
+    private static func servedBits(of owners: [UInt16]) -> [UInt64] {
+        (0..<HashSlot.count / 64).map { word in
+            var bits: UInt64 = 0
+            for bit in 0..<64 where owners[word * 64 + bit] == 1 { bits |= 1 &<< UInt64(bit) }
+            return bits
+        }
+    }
+
     /// Whether this node is a replica of the slot's shard.
     package func isReplicatedHere(_ slot: HashSlot) -> Bool {
         !replicated.isEmpty && replicated[slot.index / 64] & 1 << UInt64(slot.index % 64) != 0
@@ -243,7 +256,9 @@ package final class RoutingSnapshot: Sendable {
     /// Whether this node owns the slot and can serve it without further routing checks. The hot
     /// path checks only this.
     @inline(__always)
-    package func isServedHere(_ slot: HashSlot) -> Bool { owners[slot.index] == 1 }
+    package func isServedHere(_ slot: HashSlot) -> Bool {
+        served[slot.index / 64] & 1 &<< UInt64(slot.index % 64) != 0
+    }
 
     /// Whether this node owns the slot, which may be closed to clients.
     package func isOwnedHere(_ slot: HashSlot) -> Bool {

@@ -309,9 +309,12 @@ extension RESPConnection {
     private func executeInKeyspace(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         thread.dependencies.hasKeys = true
         let mark = reply.count
-        if !server.keyspace.executeWithinShare(call, into: &reply) {
-            executeBeyondShare(call, into: &reply)
+        // The server keeps the partitions alive. Counting the reference costs as much as the lock.
+        let partitions = Unmanaged.passUnretained(server.keyspace.partitions)
+        let isExecuted = partitions._withUnsafeGuaranteedRef {
+            NodeKeyspace($0).executeWithinShare(call, into: &reply)
         }
+        if !isExecuted { executeBeyondShare(call, into: &reply) }
         if call.command.isKeyspaceWrite, !thread.dependencies.hasWrite {
             noteWrite(reply.bytes, since: mark)
         }

@@ -22,6 +22,7 @@ struct RequestLookahead: ~Copyable {
     private static var byteLimit: Int { 64 << 10 }
     private static var requestLimit: Int { KeyPrefetch.groupLimit }
 
+    private let counters: ThreadCounters
     private var parser: RequestParser
     private var keys = KeyPrefetch()
     private let requests = UnsafeMutablePointer<Request>.allocate(capacity: requestLimit)
@@ -31,7 +32,8 @@ struct RequestLookahead: ~Copyable {
     private var takenCount = 0
 
     /// - Parameter limits: Those of a client that is logged in.
-    init(limits: RequestLimits) {
+    init(limits: RequestLimits, counters: ThreadCounters) {
+        self.counters = counters
         var limits = limits
         limits.argumentLimit = min(limits.argumentLimit, Self.argumentLimit)
         parser = RequestParser(limits: limits)
@@ -67,16 +69,17 @@ struct RequestLookahead: ~Copyable {
         removeAll()
         let seed = partitions.seed
         let firstRoute = keys.add(first, in: database, by: table, seed: seed)
+        if let firstRoute { counters.prefetchTime(of: firstRoute.slot) }
         var start = byteCount
         let end = min(input.count, start &+ Self.byteLimit)
         var unused = arguments
         while count < Self.requestLimit &- 1, start < end,
             let (frame, size) = parser.nextArray(.init(rebasing: input[start..<end]))
         {
+            let route = keys.add(frame, in: database, by: table, seed: seed)
+            if let route { counters.prefetchTime(of: route.slot) }
             (requests + count).initialize(
-                to: Request(
-                    frame: frame.copy(withRangesAt: unused), byteCount: size,
-                    route: keys.add(frame, in: database, by: table, seed: seed)))
+                to: Request(frame: frame.copy(withRangesAt: unused), byteCount: size, route: route))
             unused += frame.count
             start &+= size
             count &+= 1

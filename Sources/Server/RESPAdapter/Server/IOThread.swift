@@ -128,8 +128,8 @@ final class IOThread: @unchecked Sendable {
         self.eventLoop = eventLoop
         executor = EventLoopExecutor(eventLoop)
         gate = ServingGate(server.serving)
-        lookahead = RequestLookahead(limits: server.settings.requestLimits)
         counters = server.statistics.addThread()
+        lookahead = RequestLookahead(limits: server.settings.requestLimits, counters: counters)
         probe = server.statistics.addProbe()
         waits = WaitQueues(server, on: eventLoop)
         pushes = PushQueue(server.pushLimits, on: eventLoop, executor: executor)

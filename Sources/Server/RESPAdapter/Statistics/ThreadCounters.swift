@@ -6,6 +6,7 @@
 //
 // Pages of rows that are never written take no memory.
 
+import CMalloc
 import EmberCluster
 import Glibc
 import Keyspace
@@ -78,6 +79,10 @@ struct ThreadCounters: @unchecked Sendable {
     func addTime(_ nanoseconds: Int64, to slot: HashSlot) {
         add(Int(truncatingIfNeeded: nanoseconds), at: slotStart &+ slot.index)
     }
+
+    /// The words of all slots are too many to stay in the processor's caches.
+    @inline(__always)
+    func prefetchTime(of slot: HashSlot) { ember_prefetch(words + (slotStart &+ slot.index)) }
 
     func increment(_ field: Field, of id: CommandID, by amount: Int = 1) {
         add(amount, at: Self.row(of: id) + field.rawValue)
