@@ -60,7 +60,8 @@ struct ScoreTree {
 
     /// Stops and returns false as soon as `body` does.
     func visit(_ ranks: Range<Int>, reversed: Bool, _ body: (ScoredMember) -> Bool) -> Bool {
-        ranks.isEmpty || root.visit(ranks, reversed: reversed, body)
+        ranks.isEmpty
+            || withUnsafePointer(to: root) { Node.visit($0, ranks, reversed: reversed, body) }
     }
 
     /// The member must not be in the tree.
@@ -181,22 +182,34 @@ private struct Node {
 
     // MARK: Searching
 
-    /// See ``ScoreRecords/position(of:)``. A leaf of a large set is seldom in the caches.
-    private func position(of bound: SortedSetBound) -> (rank: Int, offset: Int) {
-        read { records in
-            if let start = records.bytes.baseAddress {
-                prefetchBytes(at: start, count: min(records.bytes.count, Self.byteLimit))
-            }
-            return records.position(of: bound)
+    /// A node that is read through this pointer is not copied, so no references are counted. The
+    /// pointer is valid until the tree changes.
+    @inline(__always)
+    private func child(_ index: Int) -> UnsafePointer<Node> {
+        children.withUnsafeBufferPointer { $0.baseAddress.unsafelyUnwrapped + index }
+    }
+
+    /// A leaf of a large set is seldom in the caches. The bytes are valid until the node changes.
+    @inline(__always)
+    private var prefetchedRecords: ScoreRecords {
+        let bytes = read { $0.bytes }
+        if let start = bytes.baseAddress {
+            prefetchBytes(at: start, count: min(bytes.count, Self.byteLimit))
         }
+        return ScoreRecords(bytes)
     }
 
     /// The bytes are valid until the node changes.
+    @inline(__always)
     private var firstName: UnsafeRawBufferPointer {
-        isLeaf ? read { $0.first.name } : children[0].firstName
+        guard !isLeaf else { return read { $0.first.name } }
+        var node = child(0)
+        while !node.pointee.isLeaf { node = node.pointee.child(0) }
+        return node.pointee.read { $0.first.name }
     }
 
     /// The last child that begins in front of the bound, or else the first one.
+    @inline(__always)
     private func child(at bound: SortedSetBound) -> Int {
         children.withUnsafeBufferPointer { children in
             let last = children.count &- 1
@@ -210,6 +223,7 @@ private struct Node {
     }
 
     /// The child that holds a rank, and the rank of its first member.
+    @inline(__always)
     private func child(atRank rank: Int) -> (index: Int, start: Int) {
         var index = 0
         var start = 0
@@ -221,30 +235,43 @@ private struct Node {
     }
 
     /// Those of the ranks that a child holds, counted from its first member.
+    @inline(__always)
     private func part(of ranks: Range<Int>, in index: Int, start: Int) -> Range<Int> {
         max(ranks.lowerBound - start, 0)..<min(ranks.upperBound - start, children[index].count)
     }
 
     func rank(of bound: SortedSetBound) -> Int {
-        guard !isLeaf else { return position(of: bound).rank }
-        let index = child(at: bound)
-        var rank = children[index].rank(of: bound)
-        for earlier in 0..<index { rank &+= children[earlier].count }
-        return rank
+        withUnsafePointer(to: self) { root in
+            var node = root
+            var rank = 0
+            while !node.pointee.isLeaf {
+                let index = node.pointee.child(at: bound)
+                for earlier in 0..<index { rank &+= node.pointee.child(earlier).pointee.count }
+                node = node.pointee.child(index)
+            }
+            return rank &+ node.pointee.prefetchedRecords.position(of: bound).rank
+        }
     }
 
-    func visit(_ ranks: Range<Int>, reversed: Bool, _ body: (ScoredMember) -> Bool) -> Bool {
-        guard !isLeaf else { return read { $0.visit(ranks, reversed: reversed, body) } }
-        var (index, start) = child(atRank: reversed ? ranks.upperBound - 1 : ranks.lowerBound)
-        while children[index].visit(
-            part(of: ranks, in: index, start: start), reversed: reversed, body)
+    static func visit(
+        _ node: UnsafePointer<Node>, _ ranks: Range<Int>, reversed: Bool,
+        _ body: (ScoredMember) -> Bool
+    ) -> Bool {
+        guard !node.pointee.isLeaf else {
+            return node.pointee.prefetchedRecords.visit(ranks, reversed: reversed, body)
+        }
+        var (index, start) = node.pointee.child(
+            atRank: reversed ? ranks.upperBound - 1 : ranks.lowerBound)
+        while visit(
+            node.pointee.child(index), node.pointee.part(of: ranks, in: index, start: start),
+            reversed: reversed, body)
         {
             if reversed {
                 guard start > ranks.lowerBound else { return true }
                 index -= 1
-                start -= children[index].count
+                start -= node.pointee.child(index).pointee.count
             } else {
-                start += children[index].count
+                start += node.pointee.child(index).pointee.count
                 index += 1
                 guard start < ranks.upperBound else { return true }
             }
@@ -286,7 +313,7 @@ private struct Node {
     }
 
     private mutating func insertRecord(of member: ScoredMember, byteCount: Int) {
-        let offset = position(of: .before(member)).offset
+        let offset = prefetchedRecords.position(of: .before(member)).offset
         if records.count + byteCount > records.capacity {
             records.reserveCapacity(records.count + byteCount + Self.spareByteCount)
         }
@@ -297,7 +324,7 @@ private struct Node {
     /// Splits a full leaf where the member belongs, so that ascending inserts leave full leaves.
     private mutating func splitLeaf(_ index: Int, around member: ScoredMember) {
         let leaf = children[index]
-        let (rank, offset) = leaf.position(of: .before(member))
+        let (rank, offset) = leaf.prefetchedRecords.position(of: .before(member))
         let parts =
             switch rank {
             case 0: [Node(member), leaf]
@@ -316,7 +343,7 @@ private struct Node {
 
     mutating func remove(_ member: ScoredMember) {
         guard !isLeaf else {
-            let offset = position(of: .before(member)).offset
+            let offset = prefetchedRecords.position(of: .before(member)).offset
             return removeRecords(offset..<offset + member.recordByteCount, count: 1)
         }
         let index = child(at: .behind(member))
