@@ -61,16 +61,18 @@ package final class ClientSession {
         let mark = reply.count
         let database = thread.database
         let route = thread.commands.routing(of: frame, for: id, in: database)
-        var request = ServingGate.Request(
-            id, frame, at: route, readsCopies: thread.readsCopies, in: database)
-        request.author = thread.author
-        // Queueing writes nothing, so the checks of disk space and replication lag are left to
-        // `EXEC`.
-        request.write = nil
-        let isAdmitted = admit(request, thread, into: &reply) {
-            OpenSlotRequest(spec, frame, by: $0, thread.asking)
+        if !id.isKeyed || route.slot.map(thread.servesAtOnce) != true {
+            var request = ServingGate.Request(
+                id, frame, at: route, readsCopies: thread.readsCopies, in: database)
+            request.author = thread.author
+            // Queueing writes nothing, so the checks of disk space and replication lag are left to
+            // `EXEC`.
+            request.write = nil
+            let isAdmitted = admit(request, thread, into: &reply) {
+                OpenSlotRequest(spec, frame, by: $0, thread.asking)
+            }
+            guard isAdmitted else { return }
         }
-        guard isAdmitted else { return }
         if id.mayNeedMemory, case .slot(let slot) = route,
             thread.admitGrowth(of: 0, in: slot, mayNeedMore: false) == .refused
         {
@@ -178,7 +180,6 @@ package final class ClientSession {
         guard memory == .admitted else { return memory.wait }
         var run = TransactionRun(transaction, thread, reply)
         guard run.admitScripts(thread) else { return .service }
-        defer { run.executeOthers(thread, isOverdue: isOverdue, into: &reply) }
         var wait: RequestWait?
         thread.store.withUnit(transaction.scope, watching: watched.keys) { unit in
             let admission = Self.admitKeys(of: transaction, by: verdict, in: unit, thread, &reply)
@@ -198,6 +199,7 @@ package final class ClientSession {
                 wait = .links
             }
         }
+        run.executeOthers(thread, isOverdue: isOverdue, into: &reply)
         return wait
     }
 
@@ -352,6 +354,8 @@ package protocol CommandThread {
     /// The command table, in which each ``CommandID`` is defined.
     var commands: CommandTable { get }
     var gate: ServingGate { get }
+    /// Whether ``gate`` admits every read of the slot. Generic code would copy the gate to ask it.
+    func servesAtOnce(_ slot: HashSlot) -> Bool
     var store: AnyKeyspace { get }
     /// The wall clock in Unix milliseconds, as read when the thread last checked lease and routing.
     var wallMilliseconds: Int64 { get }
@@ -406,6 +410,10 @@ package protocol CommandThread {
 
 /// Defaults for threads that execute only the commands of the keyspace.
 extension CommandThread {
+    package func servesAtOnce(_ slot: HashSlot) -> Bool {
+        gate.servesAtOnce && gate.routing.isServedHere(slot)
+    }
+
     package var commands: CommandTable { .standard }
 
     package var database: Database? { gate.routing.keyspace.firstDatabase }

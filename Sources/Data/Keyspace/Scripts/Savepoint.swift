@@ -69,7 +69,9 @@ package final class Savepoint {
             partition.watches.beginJournal()
             // A mark would keep an abandoned copy alive, and it would go on collecting effects.
             partition.sweepSnapshots()
-            copyMarks += partition.snapshots.map { ($0, $0.catchUp?.byteCount ?? 0) }
+            for snapshot in partition.snapshots {
+                copyMarks.append((snapshot, snapshot.catchUp?.byteCount ?? 0))
+            }
         }
     }
 

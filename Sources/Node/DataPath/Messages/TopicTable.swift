@@ -76,8 +76,8 @@ package struct TopicTable<Value: Sendable>: Sendable {
             lists[list][position] = last
             positions[last.topic] = position
         }
-        // An empty table frees its memory.
-        if positions.isEmpty { self = Self() }
+        // An empty table frees its memory, unless that is little and the next topic can use it.
+        if positions.isEmpty, positions.capacity > 6 { self = Self() }
         return true
     }
 

@@ -5,6 +5,12 @@ import RESPCodec
 /// Watches the time of one thread's script from Lua's hook, and ends a script that is killed or
 /// overdue. Most scripts end before the first poll, and cost no reading of the clock.
 final class ScriptWatch: ScriptSupervisor {
+    private struct Request {
+        let thread: any ScriptThread
+        let frame: CommandFrame
+        let isFunction: Bool
+    }
+
     /// After running this long, a script is registered as slow, so that other threads see it.
     private static let slowTime = Duration.milliseconds(1)
     /// How often a slow script answers the watchdog, which checks that threads are not stuck.
@@ -13,7 +19,7 @@ final class ScriptWatch: ScriptSupervisor {
     private static let shownLimit = (arguments: 128, bytes: 1_024)
 
     private let registry: ScriptRegistry
-    private var request: (thread: any ScriptThread, frame: CommandFrame, isFunction: Bool)?
+    private var request: Request?
     /// The time of the first poll. The scripts of one transaction share it.
     private var startedAt: Instant?
     private var nextProbe = Instant.zero
@@ -26,7 +32,7 @@ final class ScriptWatch: ScriptSupervisor {
 
     /// Begins to watch a script. The frame must stay valid until ``end(keepingTime:)``.
     func begin(_ frame: CommandFrame, isFunction: Bool, on thread: any ScriptThread) {
-        request = (thread, frame, isFunction)
+        request = Request(thread: thread, frame: frame, isFunction: isFunction)
     }
 
     /// Stops watching the script.

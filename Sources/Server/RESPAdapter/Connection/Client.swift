@@ -207,6 +207,11 @@ extension Client: CommandThread {
     var flushReport: Unmanaged<FlushReport>? { .passUnretained(thread.flushReport) }
     var commitActions: CommitActions? { thread.commitActions }
 
+    /// The default would copy the gate twice.
+    func servesAtOnce(_ slot: HashSlot) -> Bool {
+        thread.gate.servesAtOnce && thread.gate.routing.isServedHere(slot)
+    }
+
     func select(_ database: Database) {
         options.database = database
         connection.info.database.store(database.index, ordering: .relaxed)

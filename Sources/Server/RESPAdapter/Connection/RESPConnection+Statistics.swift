@@ -197,7 +197,8 @@ extension RESPConnection {
     }
 
     private func showToMonitors(_ id: CommandID, _ frame: CommandFrame) {
-        guard !calls.takeMonitored(id), !thread.commands.flags(of: id).contains(.skipMonitor)
+        guard !calls.takeMonitored(id), !server.monitors.isEmpty,
+            !thread.commands.flags(of: id).contains(.skipMonitor)
         else { return }
         server.monitors.show(id, frame, from: info.address, in: options.database)
     }

@@ -25,7 +25,8 @@ struct Subscriptions {
     /// The topics that are not subscribed yet, each once; nil if they cost too much.
     func additions(among wanted: [Topic]) -> [Topic]? {
         var seen = Set<Topic>()
-        let new = wanted.filter { topics[$0] == nil && seen.insert($0).inserted }
+        let isSingle = wanted.count == 1
+        let new = wanted.filter { topics[$0] == nil && (isSingle || seen.insert($0).inserted) }
         return new.reduce(cost) { $0 + $1.cost } <= Subscriber.costLimit ? new : nil
     }
 
