@@ -60,6 +60,21 @@ import Testing
         #expect(found.count == KeyPrefetch.groupLimit - 1)
     }
 
+    @Test func `keys behind a subcommand, a count or a keyword are routed too`() {
+        let partitions = LockedPartitions(seed: HashSeed(low: 1, high: 2))
+        let counters = ThreadCounters(commandCount: 0)
+        defer { counters.deallocate() }
+        var lookahead = RequestLookahead(limits: RequestLimits(), counters: counters)
+        let routed = ["OBJECT ENCODING a", "ZUNION 2 {b}1 {b}2", "XREAD STREAMS c 0", "SORT d"]
+        let others = [
+            "OBJECT", "OBJECT HELP", "OBJECT ENCODING a b", "OBJECT OTHER a", "CLIENT SETNAME a",
+            "ZUNION 2 a b", "ZUNION 3 a", "ZUNION 0 a", "SORT a STORE b",
+        ]
+        let text = (routed + others).map(array).joined()
+        let found = readAhead(text, with: &lookahead, from: partitions)
+        #expect(found.map { $0.hasSuffix("+") } == (routed + others).map(routed.contains))
+    }
+
     @Test func `a prefetch waits for no partition, and releases those that it took`() {
         let partitions = LockedPartitions(seed: HashSeed(low: 1, high: 2))
         let counters = ThreadCounters(commandCount: 0)

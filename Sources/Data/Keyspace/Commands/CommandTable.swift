@@ -184,6 +184,19 @@ package struct CommandTable: @unchecked Sendable {
         return checkingArity(of: id, frame, into: &reply)
     }
 
+    /// The result of ``resolve(_:into:)`` if that is a command on keys; otherwise nil.
+    @inline(__always)
+    func keyedCommand(of frame: CommandFrame) -> CommandID? {
+        guard var id = command(named: frame[0]) else { return nil }
+        if frame.count > 1, facts[id.index].isContainer {
+            guard subcommandIDs[id.index].contains(where: { $0.isKeyed }),
+                let named = subcommand(named: frame[1], of: id)
+            else { return nil }
+            id = named
+        }
+        return id.isKeyed && facts[id.index].accepts(argumentCount: frame.count) ? id : nil
+    }
+
     private func resolveSubcommand(
         of container: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter
     ) -> CommandID? {

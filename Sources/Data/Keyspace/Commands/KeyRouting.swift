@@ -21,7 +21,7 @@ extension CommandTable {
         // `SUNSUBSCRIBE` may lack its first key.
         guard facts.firstKey > 0, facts.firstKey < frame.count else {
             if facts.script != nil { return Self.routing(ofScript: frame, in: database) }
-            return id.isKeyed ? search(frame, id, in: database) : .anywhere
+            return id.isKeyed ? search(frame, id, in: database).routing : .anywhere
         }
         let slot = keySlot(frame[Int(facts.firstKey)], in: database)
         return facts.firstKey == facts.lastKey || database != nil || haveSlot(slot, frame, facts)
@@ -48,15 +48,17 @@ extension CommandTable {
     }
 
     /// A request that names its keys wrongly has none. The command answers it with its own error.
-    private func search(
+    func search(
         _ frame: CommandFrame, _ id: CommandID, in database: Database?
-    ) -> KeyRouting {
+    ) -> (routing: KeyRouting, firstKey: Int) {
         var routing = KeyRouting.anywhere
+        var firstKey = 0
         let isValid = self[id].forEachKeyPosition(in: frame) { position in
+            if firstKey == 0 { firstKey = position }
             let own = KeyRouting.slot(keySlot(frame[position], in: database))
             routing = routing == .anywhere || routing == own ? own : .crossSlot
         }
-        return isValid ? routing : .anywhere
+        return (isValid ? routing : .anywhere, firstKey)
     }
 }
 

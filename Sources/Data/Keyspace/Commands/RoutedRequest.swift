@@ -31,16 +31,17 @@ package struct RoutedRequest {
 extension KeyPrefetch {
     /// Adds the first key of a request to the group.
     ///
-    /// - Returns: Nil unless the request is valid, and has keys of one slot at fixed positions.
+    /// - Returns: Nil unless the request is valid, and has keys of one slot.
     package mutating func add(
         _ frame: CommandFrame, in database: Database?, by table: CommandTable, seed: HashSeed
     ) -> RoutedRequest? {
-        guard let id = table.command(named: frame[0]), id.isKeyed else { return nil }
-        let facts = table.facts[id.index]
-        guard facts.firstKey > 0, facts.accepts(argumentCount: frame.count),
-            case .slot(let slot) = table.routing(of: frame, for: id, in: database)
-        else { return nil }
-        let position = Int(facts.firstKey)
+        guard let id = table.keyedCommand(of: frame) else { return nil }
+        let fixed = Int(table.facts[id.index].firstKey)
+        let (routing, position) =
+            fixed > 0
+            ? (table.routing(of: frame, for: id, in: database), fixed)
+            : table.search(frame, id, in: database)
+        guard case .slot(let slot) = routing else { return nil }
         let key = HashedKey(add(frame[position], in: slot, seed: seed), at: position)
         return RoutedRequest(command: id, slot: slot, database: database, firstKey: key)
     }
