@@ -18,8 +18,8 @@ extension RESPConnection {
 
     /// Whether the client has room for more replies. Held replies take room, too.
     @inline(__always)
-    func canWrite(_ context: ChannelHandlerContext) -> Bool {
-        context.channel.isWritable && outbound.heldByteCount <= server.settings.outputPauseBytes
+    var canWrite: Bool {
+        info.channel.isWritable && outbound.heldByteCount <= server.settings.outputPauseBytes
     }
 
     /// Hands what is composed to NIO, or holds it.
@@ -186,7 +186,7 @@ extension RESPConnection {
     /// Closes, pauses or resumes the connection after the replies of a batch are flushed.
     @inline(__always)
     func finishBatch(_ context: ChannelHandlerContext) {
-        let isWritable = canWrite(context)
+        let isWritable = canWrite
         info.inputByteCount.store(backlog.readableBytes, ordering: .relaxed)
         info.outputByteCount.store(isWritable ? 0 : waitingBytes(context) ?? 0, ordering: .relaxed)
         switch inbound.endTurn(canWrite: isWritable) {

@@ -168,7 +168,7 @@ final class RESPConnection: ChannelInboundHandler {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        guard canWrite(context), inbound.outputDrained() else { return }
+        guard canWrite, inbound.outputDrained() else { return }
         memory.releaseOutput()
         serveBacklog(context)
         flush(context)
@@ -228,7 +228,7 @@ final class RESPConnection: ChannelInboundHandler {
     // MARK: Steps
 
     private func serveBacklog(_ context: ChannelHandlerContext) {
-        guard backlog.readableBytes > 0, inbound.resumeBacklog(canWrite: canWrite(context))
+        guard backlog.readableBytes > 0, inbound.resumeBacklog(canWrite: canWrite)
         else { return }
         var input = exchange(&backlog, with: ByteBuffer())
         serve(&input, context)
@@ -252,7 +252,7 @@ final class RESPConnection: ChannelInboundHandler {
     private func flush(_ context: ChannelHandlerContext) {
         inbound.beginFlush()
         release(context)
-        if inbound.endFlush(canWrite: canWrite(context)) { thread.waits.resumeLater(self) }
+        if inbound.endFlush(canWrite: canWrite) { thread.waits.resumeLater(self) }
     }
 
     /// The other connections have had their turn.
@@ -294,7 +294,7 @@ final class RESPConnection: ChannelInboundHandler {
                 if inbound.isServing, input.readableBytes > 0 { giveWay() }
                 break
             }
-            guard canWrite(context) else {
+            guard canWrite else {
                 inbound.outputFilled(hasMoreInput: input.readableBytes > 0)
                 // Now, because many connections may each compose a large reply in this turn.
                 _ = isOutputTooLarge(context)

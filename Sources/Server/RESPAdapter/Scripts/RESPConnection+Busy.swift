@@ -21,7 +21,7 @@ extension RESPConnection {
     /// One that watches keys is left out, because the end of a watch locks a partition.
     var mayServeWhileBusy: Bool {
         guard let context, context.channel.isActive else { return false }
-        return inbound.isIdle && outbound.isIdle && session?.isWatching != true && canWrite(context)
+        return inbound.isIdle && outbound.isIdle && session?.isWatching != true && canWrite
             && backlog.readableBytes < Self.busyBacklogLimit
     }
 

@@ -40,17 +40,17 @@ struct OutputPool {
 
     @inline(__always)
     mutating func buffer(
-        with bytes: UnsafeRawBufferPointer, _ allocator: ByteBufferAllocator
+        with bytes: UnsafeRawBufferPointer, _ allocator: @autoclosure () -> ByteBufferAllocator
     ) -> ByteBuffer {
         let index = usedCount
         guard index < Self.countLimit, bytes.count <= Self.retainedCapacity else {
-            return allocator.buffer(bytes: bytes)
+            return allocator().buffer(bytes: bytes)
         }
         usedCount = index &+ 1
         if index == buffers.count {
-            buffers.append(allocator.buffer(capacity: bytes.count))
+            buffers.append(allocator().buffer(capacity: bytes.count))
         } else if buffers[index].capacity < bytes.count {
-            buffers[index] = allocator.buffer(capacity: bytes.count)
+            buffers[index] = allocator().buffer(capacity: bytes.count)
         } else {
             buffers[index].clear()
         }
