@@ -72,6 +72,18 @@ import Testing
         #expect(verdict(read, published) == "readCopy")
     }
 
+    @Test func `exactly the owned slots that are not on hold are served at once`() {
+        let fixture = ClusterFixture.alone(slots: [(0, 0), (63, 65), (16_383, 16_383)])
+        let routing = PublishedState(view: fixture.view).serving.routing
+        func served(by routing: RoutingSnapshot) -> [Int] {
+            SlotSet.all.slots.filter(routing.isServedHere).map(\.index)
+        }
+        #expect(served(by: routing) == [0, 63, 64, 65, 16_383])
+        let holding = routing.holding(SlotSet(HashSlot(64)!), claiming: SlotSet())
+        #expect(served(by: holding) == [0, 63, 65, 16_383])
+        #expect(served(by: holding.holding(SlotSet(), claiming: SlotSet())) == served(by: routing))
+    }
+
     @Test func `a slot whose primary is gone is down, and not without an owner`() {
         let routing = RoutingSnapshot(
             state: ClusterFixture().state, selfID: ClusterFixture.first, member: .init(1),
