@@ -9,7 +9,7 @@ import RESPCodec
 extension RESPConnection {
     /// Fewer missing bytes come with NIO's next read, which also brings the following requests.
     private static let directReadMin = 8 << 10
-    /// The most that one read takes. Lower: more polls. Higher: other clients wait longer.
+    /// The most that one turn reads. Lower: more polls. Higher: other clients wait longer.
     private static let directReadLimit = 2 << 20
 
     /// Makes room in the backlog for the request that has begun there. The room is a bounded
@@ -19,7 +19,9 @@ extension RESPConnection {
     @inline(never)
     func reserveAnnounced(_ size: Int, arriving: Int, _ context: ChannelHandlerContext) {
         let received = backlog.readableBytes + arriving
-        let capacity = bufferCapacity(for: size, received: received) ?? min(size, 8 * received)
+        let capacity =
+            bufferCapacity(for: size, received: received)
+            ?? (received >= size / 32 ? size : 8 * received)
         guard capacity > backlog.readableBytes + backlog.writableBytes else { return }
         var larger = context.channel.allocator.buffer(capacity: max(capacity, received))
         larger.writeImmutableBuffer(backlog)
@@ -41,15 +43,20 @@ extension RESPConnection {
             !info.isTLS, access.login != nil, context.channel.isActive,
             let source = RawSocket(context.channel)
         else { return false }
-        reserveAnnounced(size, arriving: 0, context)
         let limit = min(missing, Self.directReadLimit)
-        let count = backlog.withUnsafeMutableWritableBytes {
-            source.receive(into: .init(rebasing: $0.prefix(limit)))
-        }
-        guard count > 0 else { return false }
-        countInput(count)
-        backlog.moveWriterIndex(forwardBy: count)
-        return true
+        var total = 0
+        // A read that fills the backlog has earned more room.
+        repeat {
+            reserveAnnounced(size, arriving: 0, context)
+            let count = backlog.withUnsafeMutableWritableBytes {
+                source.receive(into: .init(rebasing: $0.prefix(limit - total)))
+            }
+            guard count > 0 else { break }
+            countInput(count)
+            backlog.moveWriterIndex(forwardBy: count)
+            total += count
+        } while total < limit && backlog.writableBytes == 0
+        return total > 0
     }
 
     /// Empties the thread's writer, whose replies are too large for the pool of buffers.
