@@ -35,6 +35,9 @@ extension ReplyWriter {
         case lent(LentBytes)
     }
 
+    /// The part of ``count`` that is in gaps.
+    package var lentByteCount: Int { loans.reduce(0) { $0 + $1.bytes.range.count } }
+
     /// A bulk string that is not copied. The writer must accept loans, and becomes the holder.
     package mutating func bulk(lent bytes: LentBytes) {
         precondition(acceptsLoans, "a string is lent to a writer whose bytes are read")

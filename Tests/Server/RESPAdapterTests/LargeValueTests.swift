@@ -45,6 +45,17 @@ import Testing
         }
     }
 
+    @Test func `earlier lent strings do not count against the limit of a reply`() async throws {
+        try await withNode(configure: { $0.replyByteLimit = 1 << 20 }) { _, client in
+            let value = Self.value(200_000)
+            try await client.expect("SET", "k", value, is: "+OK\r\n")
+            try await client.send(String(repeating: "MGET k k k k\r\n", count: 6))
+            for _ in 0..<6 {
+                try await expect(client, gets: "*4\r\n" + String(repeating: bulk(value), count: 4))
+            }
+        }
+    }
+
     @Test func `a transaction shows each state of a string`() async throws {
         try await withNode { _, client in
             let value = Self.value(100_000)

@@ -5,6 +5,7 @@ import EmberCluster
 import HostSystem
 @_spi(CustomByteBufferAllocator) import NIOCore
 import RESPCodec
+import Synchronization
 
 extension RESPConnection {
     /// Fewer missing bytes come with NIO's next read, which also brings the following requests.
@@ -57,6 +58,19 @@ extension RESPConnection {
             total += count
         } while total < limit && backlog.writableBytes == 0
         return total > 0
+    }
+
+    /// Whether a batch that is full goes on, because lent strings have filled it. They have cost no
+    /// copy, and one large write is much cheaper than several turns with small ones.
+    @inline(never)
+    func extendsBatch(_ reply: inout ReplyWriter) -> Bool {
+        let pause = server.settings.outputPauseBytes
+        guard reply.count <= 8 * pause, server.memory.isAmple(for: 8 * pause) else { return false }
+        let lent = reply.lentByteCount
+        guard lent > 0, reply.count - lent <= pause else { return false }
+        // The next reply may be as large as in a batch without them.
+        reply.byteLimit = server.replyByteLimit.load(ordering: .relaxed) + lent
+        return true
     }
 
     /// Empties the thread's writer, whose replies are too large for the pool of buffers.

@@ -66,7 +66,7 @@ extension RESPConnection {
                     pause = .phaseChanged
                     break reading
                 }
-                if reply.count > outputLimit {
+                if reply.count > outputLimit, !extendsBatch(&reply) {
                     pause = .outputFull
                     break reading
                 }
