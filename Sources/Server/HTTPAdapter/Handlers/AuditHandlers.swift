@@ -19,7 +19,7 @@ extension ControlHandlers {
         let records = service.auditRecords(in: reading.view).filter { record in
             record.id > last && kind.admits(record.kind.name) && user.admits(name: record.user)
                 && record.subject.hasPrefix(subject ?? "")
-                && record.action.uppercased().hasPrefix(action)
+                && (action.isEmpty || record.action.uppercased().hasPrefix(action))
         }
         let page = try request.page(of: records, descending: true) { PageKey($0.id) }
         return try reply(
