@@ -111,7 +111,9 @@ import Testing
 
     @Test func `a disk that fills gets the zeros back before it refuses writes`() throws {
         let kept = try prepared()
-        volume.root.capacity = volume.root.byteCount + 60_000
+        // The reserves take a fifth of the volume, and the next base needs room too.
+        let slack = 16 * KeptStore.settings.preparedByteLimit
+        volume.root.capacity = (volume.root.byteCount + kept.keyByteCount + slack) * 5 / 4
         try kept.flush()
         #expect(kept.zeroCount == 0 && !kept.admission.refusesWrites)
     }
