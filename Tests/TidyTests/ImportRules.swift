@@ -23,7 +23,7 @@ enum ImportRules {
         "RDBFormat": ["EmberCluster", "RESPCodec", "CIsal"],
         "Keyspace": [
             "EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc", "CXXHash",
-            "DequeModule", "Synchronization",
+            "DequeModule",
         ],
         "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace"],
         "LuaSandbox": ["EmberCluster", "RESPCodec", "CLua"],

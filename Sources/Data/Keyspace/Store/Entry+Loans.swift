@@ -5,11 +5,11 @@
 // Only the holder of the partition's lock adds a holder. So a writer that finds none may overwrite
 // the value.
 
+import CMalloc
 import RESPCodec
-import Synchronization
 
 extension Entry {
-    private typealias HolderCount = Atomic<UInt32>
+    private typealias HolderCount = UInt32
 
     /// A larger block counts its holders, and a larger string is lent. Below this size a copy costs
     /// less than a reply in several parts.
@@ -20,7 +20,7 @@ extension Entry {
 
     /// Whether a reply still needs the value. Bytes may be appended, but none may be overwritten.
     @inline(__always) var isLent: Bool {
-        countsHolders && holderCount.pointee.load(ordering: .acquiring) > 1
+        countsHolders && ember_holders_count(holderCount) > 1
     }
 
     private var holderCount: UnsafeMutablePointer<HolderCount> {
@@ -29,17 +29,16 @@ extension Entry {
     }
 
     /// The block is new, and counts its holders.
-    func setFirstHolder() { holderCount.initialize(to: Atomic(1)) }
+    func setFirstHolder() { holderCount.initialize(to: 1) }
 
     /// Frees the block if this was its last holder.
     @inline(never)
     func removeHolder() {
-        let rest = holderCount.pointee.subtract(1, ordering: .acquiringAndReleasing).newValue
-        if rest == 0 { deallocateBlock(base) }
+        if ember_holders_add(holderCount, -1) == 0 { deallocateBlock(base) }
     }
 
     fileprivate func lend(_ part: UnsafeRawBufferPointer) -> LentBytes {
-        holderCount.pointee.add(1, ordering: .relaxed)
+        _ = ember_holders_add(holderCount, 1)
         let start = part.baseAddress! - UnsafeRawPointer(base)
         return LentBytes(block: base, range: start..<start + part.count) {
             Entry(base: $0).removeHolder()
