@@ -109,6 +109,10 @@ import Testing
         #expect(try PassedRun("databases", seed: 40_040).count(of: "spills") > 0)
     }
 
+    @Test func `no acknowledged write is lost when power fails during an overwrite`() throws {
+        #expect(try PassedRun("torn-overwrites", seed: 3).count(of: "cutOverwrites") > 0)
+    }
+
     @Test func `moved keys survive a power cut of all machines`() throws {
         #expect(try PassedRun("blackouts", seed: 1).count(of: "ambushes") == 4)
     }

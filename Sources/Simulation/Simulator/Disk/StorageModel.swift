@@ -11,6 +11,9 @@ package struct DiskConditions: Sendable {
     package var firstNodeLoadTime: Int64 = 0
     /// Whether operators change the durability during the run. All nodes follow it.
     package var switchesDurability = false
+    /// Whether power fails during flushes of records that overwrite zeros. All nodes flush first
+    /// then, and rewrite their logs quickly, because a log gets no zeros during a rewrite.
+    package var cutsOverwrites = false
 }
 
 /// How the writes of a run become safe, and how long disks and pretended replicas take for that.
@@ -41,7 +44,7 @@ struct StorageModel {
         hasPromises = promiseRandom.chance(plan.promisingShare)
         let keepsKeys = promiseRandom.chance(plan.keepingShare)
         let flushing = promiseRandom.pick(PersistenceStatus.Flushing.allCases)
-        persistence = keepsKeys ? flushing : nil
+        persistence = plan.disk.cutsOverwrites ? .always : keepsKeys ? flushing : nil
     }
 
     // MARK: The Raft log, and crashes

@@ -39,7 +39,7 @@ struct Ambushes {
     var ofCopies: [(failure: CopyFailure, absence: Int64)] = []
     private var nextKillAfterWrite: Int64 = 0
 
-    /// Whether a primary may die after a write now. That happens every two seconds at most.
+    /// Whether a node may die after a write now. That happens every two seconds at most.
     fileprivate mutating func admitKillAfterWrite(at time: Int64) -> Bool {
         guard time >= nextKillAfterWrite else { return false }
         nextKillAfterWrite = time + 2_000_000_000
@@ -88,6 +88,16 @@ extension World {
         else { return }
         counters.ambushes += 1
         schedule(.ambushed(Fault(at: time, .kill(node.index), for: 500_000_000)), at: time)
+    }
+
+    /// The node has begun to flush keys. A cut at a random moment would hardly ever meet that.
+    func cutOverwrite(at node: SimNode) {
+        guard plan.disk.cutsOverwrites, counters.operations > 0, !network.isHealed,
+            node.volume.keys.hasUnflushedOverwrite, faultRandom.chance(300),
+            ambushes.admitKillAfterWrite(at: time)
+        else { return }
+        counters.ambushes += 1
+        schedule(.ambushed(Fault(at: time, .crash(node.index), for: 500_000_000)), at: time)
     }
 
     /// The mover of the node may have reached the step that the first ambush waits for.

@@ -181,7 +181,9 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
     }
 
     func requestRewriteStep() {
-        if !store.isRewriting {
+        if world.plan.disk.cutsOverwrites {
+            rewritePauseMean = 1_000
+        } else if !store.isRewriting {
             rewritePauseMean = world.storage.drawRewritePace()
             // Each piece of a large value is a step.
             if world.plan.workload.largeValueShare > 0 { rewritePauseMean /= 40 }

@@ -88,6 +88,7 @@ extension World {
             input(node) { engine, now in engine.endLoading(at: now) }
         case .flush:
             guard keyDisk.startFlush() else { return }
+            cutOverwrite(at: node)
             let latency = storage.drawFlushLatency() + node.extraDiskLatency
             schedule(.keys(.flushed(keyDisk.flushNumber)), for: node, at: time + latency)
         case .flushed(let number):

@@ -46,6 +46,11 @@ extension Scenario {
             plan.workload = Workload(drawnBy: &random)
             return plan
         },
+        Scenario("torn-overwrites", "power fails while records overwrite zeros") { random in
+            var plan = Plan.keepingKeys(&random)
+            plan.disk.cutsOverwrites = true
+            return plan
+        },
         Scenario("full-key-disks", "the disks of the keys fill up and hang") { random in
             var plan = Plan.keepingKeys(&random)
             plan.addFullKeyDisks(&random)
