@@ -24,9 +24,11 @@ final class ClientMemory: Sendable {
 
     var isUsedUp: Bool { heldBytes.load(ordering: .relaxed) >= totalLimit }
 
-    /// Whether no large replies wait, and so many bytes are a small part of the limits.
+    /// Whether few replies wait, and so many bytes are a small part of the limits.
     func isAmple(for byteCount: Int) -> Bool {
-        unreadBytes.load(ordering: .relaxed) == 0 && byteCount <= min(totalLimit, outputLimit) / 16
+        unreadBytes.load(ordering: .relaxed) == 0
+            && heldBytes.load(ordering: .relaxed) < totalLimit / 4
+            && byteCount <= min(totalLimit, outputLimit) / 16
     }
 
     /// The largest reply that ``MemoryAccount/holdOutput(_:isProtected:)`` would let wait now.

@@ -155,10 +155,7 @@ final class RESPConnection: ChannelInboundHandler {
         }
     }
 
-    func channelReadComplete(context: ChannelHandlerContext) {
-        thread.flushLater(self)
-        thread.commitIfTurnIsLong()
-    }
+    func channelReadComplete(context: ChannelHandlerContext) { thread.flushLater(self) }
 
     /// The loop has executed everything that was ready.
     func endTurn() {
@@ -310,6 +307,7 @@ final class RESPConnection: ChannelInboundHandler {
         let now = isClockStale ? NodeClock.now() : thread.gate.refreshedAt
         if now >= end { thread.acknowledgeRound() }
         inbound.endBatch()
+        thread.commitIfTurnIsLong()
     }
 
     /// The rest of the input waits until other connections have had their turn.

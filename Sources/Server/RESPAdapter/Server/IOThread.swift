@@ -351,7 +351,7 @@ final class IOThread: @unchecked Sendable {
         server.latency.add(.appendOnlyLogWrite, nanoseconds: nanoseconds)
     }
 
-    /// Call it between the requests of two connections.
+    /// Call it only between two batches, when no script holds a partition.
     @inline(__always)
     func commitIfTurnIsLong() {
         if let deadline = held.commitDeadline, gate.refreshedAt >= deadline { commitGroup() }
