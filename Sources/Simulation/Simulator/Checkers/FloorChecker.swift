@@ -108,6 +108,8 @@ final class FloorChecker: Checker {
     }
 
     func acknowledged(_ position: HistoryPosition, by node: SimNode, in world: World) {
+        // The step in which an operator's lower floor arrives releases replies before it ends.
+        dataStepped(node, in: world)
         let origin = Origin(shard: position.history.shard, since: position.history.since)
         guard let start = floorStarts[origin],
             position.offset > max(start, replicated[origin] ?? 0)
