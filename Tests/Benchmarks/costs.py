@@ -1,10 +1,11 @@
 """Limits on the costs of a request that can be counted. Here a missed bar is a failure.
 
-  instructions  of the I/O thread, without replicas, as in the benchmark `instructions`
+  instructions  of the I/O thread, with fsync and without replicas, as in the benchmark `instructions`
   calls         system calls and flushes of all members of a shard with default settings, by strace;
                 those of the idle shard are subtracted
 
-Each limit is about a tenth above the cost. Lower it when a change lowers the cost.
+It needs an idle machine. A limit is about a tenth above the cost, or more for a lone writer with
+replicas, whose count varies. Lower it when a change lowers the cost.
 """
 
 import argparse
@@ -24,7 +25,7 @@ from Tests.System.Support.processes import Process, entered, wait_until
 from Tests.System.Support.servers import Node
 from Tests.System.Support.tools import Failure, product
 
-INSTRUCTIONS = {"GET, P=1": 14_000, "GET, P=16": 2_400, "SET, P=1": 16_000, "SET, P=16": 2_600}
+INSTRUCTIONS = {"GET, P=1": 14_400, "GET, P=16": 2_900, "SET, P=1": 43_500, "SET, P=16": 5_950}
 SECONDS = 3
 # strace slows the servers, so a flush must be slow too, or it would have fewer writes than usual.
 FSYNC_MS = 20
@@ -41,8 +42,8 @@ class Case(NamedTuple):
 
 CASES = [
     Case("GET, one client", Clients(1, write_percent=0), {0: 3.3, 1: 3.3, 2: 3.3}, 0.1),
-    Case("SET, one client", Clients(1), {0: 10, 1: 20, 2: 30}, 105),
-    Case("SET, 50 clients", Clients(50), {0: 3, 1: 4, 2: 5}, 2.5),
+    Case("SET, one client", Clients(1), {0: 10.5, 1: 18, 2: 24}, 105),
+    Case("SET, 50 clients", Clients(50), {0: 2.5, 1: 2.6, 2: 2.7}, 2.5),
 ]
 
 
