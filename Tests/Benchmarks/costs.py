@@ -1,6 +1,6 @@
 """Limits on the costs of a request that can be counted. Here a missed bar is a failure.
 
-  instructions  of the I/O thread, with fsync and without replicas, as in the benchmark `instructions`
+  instructions  of the I/O thread, with fsync and no replica, as in the benchmark `instructions`
   calls         system calls and flushes of all members of a shard with default settings, by strace;
                 those of the idle shard are subtracted
 
