@@ -2,10 +2,10 @@ import AccessControl
 import ClusterService
 import EmberCluster
 
-/// What a login allows under the users and tokens of one moment. Connections with the same login
-/// share it.
+/// The permissions of a login, valid until the users or tokens change. Connections with the same
+/// login share them.
 final class Grant: Sendable {
-    /// Who a client says it is.
+    /// The identity that a client presents.
     enum Claim: Hashable {
         case anonymous
         /// The name in a verified certificate, from a client that has not sent `AUTH`.

@@ -59,7 +59,7 @@ final class FlushChecker: Checker {
                 + "have everything with \(found.offset)")
     }
 
-    /// Nobody has woken the thread that flushes, and it has no deadline.
+    /// Called when the flush thread sleeps with no pending wake-up and no deadline.
     func flushThreadSleeps(at node: SimNode, in world: World) {
         guard let process = node.process, let (reply, condition) = process.held.first,
             let assignment = process.replicator.assignment, assignment.isPrimary,

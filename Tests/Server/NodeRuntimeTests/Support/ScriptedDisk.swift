@@ -12,7 +12,7 @@ final class ScriptedDisk: Disk, Sendable {
     let flushing = Mutex(())
     /// Flushes that wait for that lock.
     let waitingFlushCount = Atomic<Int>(0)
-    /// Whoever has this lock holds the flushes of the checkpoint.
+    /// A test takes this lock to block the flushes of the checkpoint.
     let flushingCheckpoint = Mutex(())
     /// Flushes that wait for that lock.
     let waitingCheckpointCount = Atomic<Int>(0)
