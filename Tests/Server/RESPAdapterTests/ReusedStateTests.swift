@@ -1,5 +1,6 @@
 import ClusterService
 import DataPath
+import EmberCluster
 import RESPAdapter
 import Testing
 
@@ -85,9 +86,24 @@ import Testing
             effects.write(through: 11)
             try await client.expect("WAIT", "2", "1", is: ":0\r\n")
             effects.write(through: 21)
-            try await client.expect("WAIT", "0", "0", is: ":0\r\n")
             try await client.expect("WAIT", "1", "1", is: ":0\r\n")
         }
+    }
+
+    private struct OneReplica: ShardReplicas {
+        var status: ReplicationStatus? { nil }
+        func compare() async -> ReplicaComparison? { nil }
+        func wait(for count: Int, until deadline: Instant) async -> Int { 1 }
+    }
+
+    @Test func `WAIT 0 asks the data thread about a replica that seems behind`() async throws {
+        let node = try await TestNode.start(replicas: OneReplica())
+        var offsets = ReplicaOffsets()
+        offsets.add(10)
+        node.control.published.effects.noteAcknowledged(offsets)
+        node.control.published.effects.write(through: 11)
+        try await node.client().expect("WAIT", "0", "0", is: ":1\r\n")
+        await node.stop()
     }
 
     @Test func `COMMAND is composed for each protocol version`() async throws {

@@ -36,11 +36,13 @@ enum ReplicationCommands {
         // A transaction waits for nobody, and its own writes are not on their way yet.
         guard !client.isInExec, !client.mayHaveLostWrite else { return reply.integer(0) }
         // Some clients send `WAIT` after each write. With `sync`, the replicas have it by then.
+        // Replicas that are behind may lack only a timestamp, which the data thread leaves out.
         let effects = request.server.serving.effects
-        if let known = effects.replicaOffsets?.count(at: effects.writtenOffset), known >= count,
-            known == 0 || client.holdsLeaseOfWrite
+        if let replicas = effects.replicaOffsets, replicas.count >= count,
+            replicas.lowest >= effects.writtenOffset,
+            replicas.count == 0 || client.holdsLeaseOfWrite
         {
-            return reply.integer(known)
+            return reply.integer(replicas.count)
         }
         client.block(
             on: PendingReply { .copies(await $0.replicas.wait(for: count, until: deadline)) })
