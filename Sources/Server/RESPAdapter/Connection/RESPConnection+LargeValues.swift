@@ -27,9 +27,7 @@ extension RESPConnection {
         var larger = context.channel.allocator.buffer(capacity: max(capacity, received))
         larger.writeImmutableBuffer(backlog)
         backlog = larger
-        if capacity >= size, size > OutputPool.retainedCapacity {
-            server.defragmenter.noteTransfer(of: size)
-        }
+        if capacity >= size { server.defragmenter.noteTransfer(of: size) }
     }
 
     /// Reads more of the unfinished request from the socket into the backlog. Call it only when NIO

@@ -17,6 +17,8 @@ final class Defragmenter: Sendable {
     /// usual limit keeps the peak of a single large value low. The other one saves page faults
     /// while large values follow each other.
     private static let freeBlockByteLimit = (usual: 8 << 20, repeated: 512 << 20)
+    /// The buffers of a smaller request or reply stay below the usual limit of a freed block.
+    private static let transferByteMin = 1 << 20
 
     /// Redis' `activedefrag`. Free pages are returned without it too.
     let isEnabled = Atomic(true)
@@ -42,6 +44,7 @@ final class Defragmenter: Sendable {
 
     /// A request or reply of this size has needed buffers, and the next one may need them again.
     func noteTransfer(of byteCount: Int) {
+        guard byteCount >= Self.transferByteMin else { return }
         if transferCount.load(ordering: .acquiring) < 2,
             transferCount.add(1, ordering: .acquiring).newValue == 2
         {
