@@ -97,7 +97,10 @@ extension OrderedTable where Element.ID == String {
 extension String {
     /// Whether the strings have the same bytes. Use it for names, because `==` treats Unicode
     /// equivalents as equal, such as the Kelvin sign and `K`.
-    package func hasSameBytes(as other: String) -> Bool { utf8.elementsEqual(other.utf8) }
+    package func hasSameBytes(as other: String) -> Bool {
+        var (left, right) = (self, other)
+        return left.withUTF8 { left in right.withUTF8 { left.elementsEqual($0) } }
+    }
 }
 
 extension OrderedTable: RandomAccessCollection {

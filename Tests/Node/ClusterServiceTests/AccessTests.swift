@@ -38,7 +38,7 @@ import Testing
     private func check(_ name: String, _ password: String, from host: String = "h")
         -> Authentication
     {
-        service.authenticate(user: name, password: password.utf8, from: host)
+        Authenticator(service).authenticate(user: name, password: password.utf8, from: host)
     }
 
     private func login(_ verdict: Authentication) -> Login? {
@@ -85,7 +85,7 @@ import Testing
             for each in tokens { draft.apply(.changeAccess(.createToken(each))) }
         }
         let roles = ["high", "low", "none"].map {
-            login(service.authenticate(token: $0.utf8, from: "h"))?.principal.role
+            login(Authenticator(service).authenticate(token: $0.utf8, from: "h"))?.principal.role
         }
         #expect(roles == [.operator, .viewer, nil])
         #expect(login(check("ann", "high"))?.principal.role == .operator)
@@ -106,8 +106,9 @@ import Testing
         control.publish { draft in
             for each in tokens { draft.apply(.changeAccess(.createToken(each))) }
         }
-        #expect(service.authenticate(token: "old".utf8, from: "h") == .refused)
-        let held = try #require(login(service.authenticate(token: "new".utf8, from: "h")))
+        #expect(Authenticator(service).authenticate(token: "old".utf8, from: "h") == .refused)
+        let held = try #require(
+            login(Authenticator(service).authenticate(token: "new".utf8, from: "h")))
         var view = service.view
         var generation = gate.generation
         view.wallMilliseconds = now + 1
@@ -152,12 +153,12 @@ import Testing
         gate.setBootstrapTokens([hash("boot")])
         for _ in 0..<10 {
             #expect(check("ann", "guess") == .refused)
-            #expect(service.authenticate(token: "guess".utf8, from: "h") == .refused)
+            #expect(Authenticator(service).authenticate(token: "guess".utf8, from: "h") == .refused)
         }
         let throttled = Authentication.throttled(retryAfter: .seconds(1))
         #expect(check("ann", "pw") == throttled)
-        #expect(service.authenticate(token: "guess".utf8, from: "h") == throttled)
-        #expect(login(service.authenticate(token: "boot".utf8, from: "h")) != nil)
+        #expect(Authenticator(service).authenticate(token: "guess".utf8, from: "h") == throttled)
+        #expect(login(Authenticator(service).authenticate(token: "boot".utf8, from: "h")) != nil)
         #expect(login(check("bob", "pw")) != nil && login(check("ann", "pw", from: "i")) != nil)
         // A flood of other names does not make the record go.
         for number in 0..<9_000 { _ = check("u\(number)", "guess") }

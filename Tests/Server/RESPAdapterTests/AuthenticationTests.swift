@@ -47,6 +47,19 @@ import Testing
         }
     }
 
+    @Test func `the same AUTH logs in again after RESET and after another user`() async throws {
+        try await withPassword { cluster, admin in
+            try await admin.expectInline("ACL SETUSER other on >\(password) +@all", is: ok)
+            let client = try await cluster.nodes[0].client()
+            for between in ["PING", "RESET", "AUTH other \(password)", "AUTH bad"] {
+                try await client.expectInline("AUTH \(password)", is: ok)
+                _ = try await client.askInline(between)
+                try await client.expectInline("AUTH \(password)", is: ok)
+                try await client.expectInline("ACL WHOAMI", is: "$7\r\ndefault\r\n")
+            }
+        }
+    }
+
     @Test func `HELLO logs in, and changes nothing if that fails`() async throws {
         try await withPassword { cluster, admin in
             try await admin.setUser("app", "+@all")

@@ -76,7 +76,9 @@ final class AccessPolicy: Sendable {
         if head.lacksCertificate { return refuse(head, as: nil, .certificateRequired) }
         let requirement = requirements[ObjectIdentifier(endpoint)] ?? AccessRequirement.none
         if let token = head.bearerToken {
-            switch service.authenticate(token: token, from: head.clientAddress.hostDescription) {
+            let verdict = Authenticator(service).authenticate(
+                token: token, from: head.clientAddress.hostDescription)
+            switch verdict {
             // No web page has a token by accident, so `Host` and `Origin` do not matter.
             case .accepted(let login): return admit(login, head, requirement)
             case .refused where requirement != .none:

@@ -34,6 +34,8 @@ struct ConnectionAccess {
     private(set) var login: Login?
     /// ``AccessGate/generation`` at the last check of the login.
     private(set) var generation: UInt64 = 0
+    /// The login that was presented at that check; nil for none.
+    var presented: Login?
     private(set) var isRevoked = false
     private var isAudited = false
     /// Bytes of replies since the connection is unauthenticated.
@@ -114,6 +116,7 @@ extension RESPConnection {
             login == nil && access.isRevoked
             ? nil : server.access.grant(for: claim(of: login), generation: generation)
         access.renew(grant, generation: generation)
+        access.presented = login
         info.details.withLock { details in
             details.user = grant?.login.principal.name ?? User.defaultName
             details.rights = grant?.rights ?? ClientRights(generation: generation)
@@ -172,10 +175,11 @@ extension RESPConnection {
             throw .line(Self.loadingError)
         }
         let delayedSince = calls.loginDelayedSince.take()
-        switch server.service.authenticate(user: name, password: password, from: info.host) {
+        switch server.authenticator.authenticate(user: name, password: password, from: info.host) {
         case .accepted(let login):
             if let delayedSince { thread.waits.noteDelayedLogin(since: delayedSince, on: thread) }
-            adopt(login)
+            // Some pools log in again each time that they hand out a connection.
+            if login == access.presented { renewLoginIfStale() } else { adopt(login) }
             return true
         case .throttled(let delay):
             calls.loginDelayedSince = delayedSince ?? thread.gate.refreshedAt

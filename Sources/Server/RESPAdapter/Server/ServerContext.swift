@@ -31,6 +31,7 @@ final class ServerContext: Sendable {
 
     let settings: RESPServerSettings
     let service: ClusterService
+    let authenticator: Authenticator
     let published: PublishedState
     /// That of ``published``, one load nearer to the path of a request.
     let serving: ServingState
@@ -70,6 +71,7 @@ final class ServerContext: Sendable {
     ) {
         self.settings = settings
         self.service = service
+        authenticator = Authenticator(service)
         self.keyspace = keyspace
         self.logger = logger
         published = service.published
