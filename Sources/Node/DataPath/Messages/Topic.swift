@@ -1,7 +1,7 @@
 /// A channel or a pattern that clients subscribe to.
-package struct Topic: Hashable, Sendable {
+public struct Topic: Hashable, Sendable {
     /// The raw values are sent on the links between nodes.
-    package enum Kind: UInt8, CaseIterable, Sendable {
+    public enum Kind: UInt8, CaseIterable, Sendable {
         case channel
         case pattern
         /// A channel of sharded Pub/Sub. Only the shard of its slot knows it.
@@ -28,7 +28,7 @@ package struct Topic: Hashable, Sendable {
 
     package static func cost(ofNameWith byteCount: Int) -> Int { byteCount + 192 }
 
-    package func hash(into hasher: inout Hasher) {
+    public func hash(into hasher: inout Hasher) {
         hasher.combine(kind.rawValue)
         name.withUnsafeBytes { hasher.combine(bytes: $0) }
     }

@@ -33,8 +33,11 @@ package struct PatternBudget: Sendable {
 /// A dictionary keyed by Pub/Sub channels and patterns, which can find those that match a message.
 ///
 /// The order of the entries is deterministic: it depends only on the order of the changes.
-package struct TopicTable<Value: Sendable>: Sendable {
-    package struct Entry: Sendable {
+///
+/// The members that each subscription uses are public, because the compiler specializes only public
+/// generic code in other modules.
+public struct TopicTable<Value: Sendable>: Sendable {
+    public struct Entry: Sendable {
         package let topic: Topic
         package fileprivate(set) var value: Value
     }
@@ -49,18 +52,18 @@ package struct TopicTable<Value: Sendable>: Sendable {
 
     package init() {}
 
-    package var isEmpty: Bool { positions.isEmpty }
+    public var isEmpty: Bool { positions.isEmpty }
 
-    package func entries(of kind: Topic.Kind) -> [Entry] { lists[Int(kind.rawValue)] }
+    public func entries(of kind: Topic.Kind) -> [Entry] { lists[Int(kind.rawValue)] }
 
-    package func count(of kind: Topic.Kind) -> Int { entries(of: kind).count }
+    public func count(of kind: Topic.Kind) -> Int { entries(of: kind).count }
 
-    package subscript(topic: Topic) -> Value? {
+    public subscript(topic: Topic) -> Value? {
         positions[topic].map { entries(of: topic.kind)[$0].value }
     }
 
     /// Inserts a topic, which must not be in the table yet.
-    package mutating func insert(_ value: Value, for topic: Topic) {
+    public mutating func insert(_ value: Value, for topic: Topic) {
         let former = positions.updateValue(count(of: topic.kind), forKey: topic)
         precondition(former == nil, "a topic of kind \(topic.kind) is inserted twice")
         lists[Int(topic.kind.rawValue)].append(Entry(topic: topic, value: value))
@@ -68,7 +71,7 @@ package struct TopicTable<Value: Sendable>: Sendable {
 
     /// Removes a topic, and returns whether it was present.
     @discardableResult
-    package mutating func remove(_ topic: Topic) -> Bool {
+    public mutating func remove(_ topic: Topic) -> Bool {
         guard let position = positions.removeValue(forKey: topic) else { return false }
         let list = Int(topic.kind.rawValue)
         let last = lists[list].removeLast()
@@ -117,7 +120,7 @@ package struct TopicTable<Value: Sendable>: Sendable {
 extension TopicTable {
     /// Adds a member to a topic's list, and returns whether it is the first.
     @discardableResult
-    package mutating func add<Member: Sendable>(_ member: Member, to topic: Topic) -> Bool
+    public mutating func add<Member: Sendable>(_ member: Member, to topic: Topic) -> Bool
     where Value == [Member] {
         guard let position = positions[topic] else {
             insert([member], for: topic)
@@ -129,7 +132,7 @@ extension TopicTable {
 
     /// Removes a member from a topic's list, and returns whether it was the last.
     @discardableResult
-    package mutating func removeMember<Member: Sendable>(
+    public mutating func removeMember<Member: Sendable>(
         of topic: Topic, where isMember: (Member) -> Bool
     ) -> Bool where Value == [Member] {
         let list = Int(topic.kind.rawValue)
