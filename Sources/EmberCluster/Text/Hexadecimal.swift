@@ -14,19 +14,24 @@ package enum Hexadecimal {
         default: nil
         }
     }
-}
 
-extension FixedWidthInteger where Self: UnsignedInteger {
-    /// All digits in lower case, leading zeros included: eight for a `UInt32`.
-    package var hexadecimal: String {
-        let count = Self.bitWidth / 4
-        return String(unsafeUninitializedCapacity: count) { buffer in
+    /// It is not generic, because other modules would run the loop unspecialized.
+    fileprivate static func text(of number: UInt64, digitCount count: Int) -> String {
+        String(unsafeUninitializedCapacity: count) { buffer in
             for position in 0..<count {
-                let nibble = self >> (Self.bitWidth - 4 * (position + 1)) & 0xF
-                buffer[position] = Hexadecimal.digit(UInt8(truncatingIfNeeded: nibble))
+                let nibble = number >> (4 * (count - position - 1)) & 0xF
+                buffer[position] = digit(UInt8(truncatingIfNeeded: nibble))
             }
             return count
         }
+    }
+}
+
+extension FixedWidthInteger where Self: UnsignedInteger {
+    /// All digits in lower case, leading zeros included: eight for a `UInt32`. The type has at
+    /// most 64 bits.
+    package var hexadecimal: String {
+        Hexadecimal.text(of: UInt64(self), digitCount: Self.bitWidth / 4)
     }
 
     /// Reads as many digits as ``hexadecimal`` writes, of either case; nil for anything else.

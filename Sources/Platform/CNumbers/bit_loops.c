@@ -11,7 +11,7 @@
 #define CLONED
 #endif
 
-CLONED long ember_count_ones(const void *words, long count) {
+__attribute__((always_inline)) static inline long count_ones(const void *words, long count) {
     enum { BLOCK_WORDS = 128, LINE_WORDS = 8, PAGE_BYTES = 4096 };
     const uint8_t *bytes = words;
     long ones = 0;
@@ -28,6 +28,25 @@ CLONED long ember_count_ones(const void *words, long count) {
         }
     }
     return ones;
+}
+
+CLONED static long count_ones_anywhere(const void *words, long count) {
+    return count_ones(words, count);
+}
+
+#ifdef __x86_64__
+// One instruction counts 512 bits. `target_clones` does not accept this extension.
+__attribute__((target("avx512vpopcntdq"))) static long count_ones_by_512(
+    const void *words, long count) {
+    return count_ones(words, count);
+}
+#endif
+
+long ember_count_ones(const void *words, long count) {
+#ifdef __x86_64__
+    if (__builtin_cpu_supports("avx512vpopcntdq")) return count_ones_by_512(words, count);
+#endif
+    return count_ones_anywhere(words, count);
 }
 
 // Without the pragma, a target that is also a source would get the scalar loop.
