@@ -1,4 +1,5 @@
 import HostSystem
+import Keyspace
 import RESPCodec
 
 /// The subcommands of `LATENCY`.
@@ -36,14 +37,22 @@ enum LatencyCommands {
         reply.integer(events.count(where: request.server.latency.remove))
     }
 
-    /// `LATENCY HISTOGRAM [command ...]`. The name of a container means all its subcommands.
+    /// The name of a container means all its subcommands.
+    private static let idsByName: [String: [CommandID]] = ServerCommand.table.all.reduce(into: [:])
+    { ids, spec in
+        ids[spec.fullName, default: []].append(spec.id)
+        if let container = spec.container { ids["\(container)", default: []].append(spec.id) }
+    }
+
+    /// `LATENCY HISTOGRAM [command ...]`
     static func histogram(_ request: Request, into reply: inout ReplyWriter) {
         let names = Set((2..<request.count).map { request.text(at: $0).lowercased() })
-        let commands = request.server.statistics.commandsSinceReset.filter { command in
-            let container = String(command.name.prefix { $0 != "|" })
-            return command.calls > 0
-                && (names.isEmpty || names.contains(command.name) || names.contains(container))
-        }
+        let ids = Set(names.flatMap { idsByName[$0] ?? [] }).sorted { $0.rawValue < $1.rawValue }
+        let statistics = request.server.statistics
+        let chosen =
+            names.isEmpty
+            ? statistics.commandsSinceReset : statistics.commandsSinceReset(among: ids)
+        let commands = chosen.filter { $0.calls > 0 }
         reply.map(commands.count)
         for command in commands {
             // The buckets of Redis: each power of two from 1,024 ns on that has further calls.

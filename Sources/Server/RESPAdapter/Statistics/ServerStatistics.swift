@@ -30,6 +30,9 @@ final class ServerStatistics: Sendable {
         var rates = Rates()
     }
 
+    /// A loop over the table itself would copy each row.
+    private static let commandIDs = ServerCommand.table.all.map(\.id)
+
     let connectionsReceived = Atomic<UInt64>(0)
     let connectionsRejected = Atomic<UInt64>(0)
     /// Connections in a blocking command.
@@ -133,27 +136,32 @@ final class ServerStatistics: Sendable {
     }
 
     /// The commands that were used since the start, in the order of their table.
-    var commands: [CommandStatistics] {
+    var commands: [CommandStatistics] { commands(among: Self.commandIDs) }
+
+    private func commands(among ids: [CommandID]) -> [CommandStatistics] {
         let threads = allThreads
-        return ServerCommand.table.all.compactMap { spec in
+        return ids.compactMap { id in
             func sum(_ field: ThreadCounters.Field) -> UInt64 {
-                threads.reduce(0) { $0 &+ $1[spec.id, field] }
+                threads.reduce(0) { $0 &+ $1[id, field] }
             }
             let calls = sum(.calls)
             let rejected = sum(.rejected)
             guard calls > 0 || rejected > 0 else { return nil }
             var command = CommandStatistics(
-                id: spec.id, calls: calls, nanoseconds: sum(.nanoseconds), rejected: rejected,
+                id: id, calls: calls, nanoseconds: sum(.nanoseconds), rejected: rejected,
                 failed: sum(.failed))
-            for thread in threads { thread.addHistogram(of: spec.id, to: &command.histogram) }
+            for thread in threads { thread.addHistogram(of: id, to: &command.histogram) }
             return command
         }
     }
 
     /// The same since the last `CONFIG RESETSTAT`.
-    var commandsSinceReset: [CommandStatistics] {
+    var commandsSinceReset: [CommandStatistics] { commandsSinceReset(among: Self.commandIDs) }
+
+    func commandsSinceReset(among ids: [CommandID]) -> [CommandStatistics] {
         let before = baseline.commands
-        return commands.map { command in before[command.id].map(command.subtracting) ?? command }
+        return commands(among: ids)
+            .map { command in before[command.id].map(command.subtracting) ?? command }
             .filter { $0.calls > 0 || $0.rejected > 0 }
     }
 
@@ -175,10 +183,10 @@ final class ServerStatistics: Sendable {
         reading.diskWriteNanoseconds = sum(.diskWriteNanoseconds)
         reading.lockWaitNanoseconds = sum(.lockWaitNanoseconds)
         for thread in allThreads {
-            for spec in ServerCommand.table.all where thread[spec.id, .calls] > 0 {
-                reading.commands[spec.id, default: .init()].count += thread[spec.id, .calls]
-                reading.commands[spec.id]?.nanoseconds &+= thread[spec.id, .nanoseconds]
-                reading.commands[spec.id]?.nanoseconds &-= thread[spec.id, .lateNanoseconds]
+            for id in Self.commandIDs where thread[id, .calls] > 0 {
+                reading.commands[id, default: .init()].count += thread[id, .calls]
+                reading.commands[id]?.nanoseconds &+= thread[id, .nanoseconds]
+                reading.commands[id]?.nanoseconds &-= thread[id, .lateNanoseconds]
             }
         }
         return (reading, waiting)
