@@ -69,6 +69,7 @@ import Testing
         let others = [
             "OBJECT", "OBJECT HELP", "OBJECT ENCODING a b", "OBJECT OTHER a", "CLIENT SETNAME a",
             "ZUNION 2 a b", "ZUNION 3 a", "ZUNION 0 a", "SORT a STORE b",
+            "EVAL s 1 a", "EVAL s 0", "EVAL s 1", "EVAL s x a", "FCALL f 2 a b", "EVALSHA s",
         ]
         let text = (routed + others).map(array).joined()
         let found = readAhead(text, with: &lookahead, from: partitions)

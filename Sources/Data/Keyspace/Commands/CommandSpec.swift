@@ -173,6 +173,11 @@ package struct CommandFlags: NamedOptions {
     static let movableKeys = Self(rawValue: 1 << 17)
     package static let allowBusy = Self(rawValue: 1 << 18)
 
+    /// Whether a command of the server takes a short, fixed time. Of the fast ones, `PUBLISH`
+    /// visits subscribers, and `AUTH` hashes a password. Another module would build this set at
+    /// each call.
+    package var isBrief: Bool { intersection([.fast, .pubSub, .noAuth]) == .fast }
+
     static let names: [StaticString] = [
         "write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading",
         "stale", "skip_monitor", "skip_slowlog", "asking", "fast", "no_auth", "no_mandatory_keys",

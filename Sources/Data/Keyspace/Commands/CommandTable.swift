@@ -184,7 +184,7 @@ package struct CommandTable: @unchecked Sendable {
         return checkingArity(of: id, frame, into: &reply)
     }
 
-    /// The result of ``resolve(_:into:)`` if that is a command on keys; otherwise nil.
+    /// The result of ``resolve(_:into:)`` if that is a script or a command on keys; else nil.
     @inline(__always)
     func keyedCommand(of frame: CommandFrame) -> CommandID? {
         guard var id = command(named: frame[0]) else { return nil }
@@ -194,7 +194,8 @@ package struct CommandTable: @unchecked Sendable {
             else { return nil }
             id = named
         }
-        return id.isKeyed && facts[id.index].accepts(argumentCount: frame.count) ? id : nil
+        guard id.isKeyed || facts[id.index].script != nil else { return nil }
+        return facts[id.index].accepts(argumentCount: frame.count) ? id : nil
     }
 
     private func resolveSubcommand(

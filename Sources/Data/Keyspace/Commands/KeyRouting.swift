@@ -29,13 +29,16 @@ extension CommandTable {
     }
 
     /// The keys of a script follow their number, which is its second argument.
+    static var firstKeyOfScript: Int { 3 }
+
     private static func routing(ofScript frame: CommandFrame, in database: Database?) -> KeyRouting
     {
-        guard let count = parseDecimal(frame[2]), count > 0, count <= frame.count - 3 else {
-            return .anywhere
-        }
-        let slot = keySlot(frame[3], in: database)
-        return (4..<3 + Int(count)).allSatisfy { keySlot(frame[$0], in: database) == slot }
+        let first = firstKeyOfScript
+        guard let count = parseDecimal(frame[first - 1]), count > 0, count <= frame.count - first
+        else { return .anywhere }
+        let slot = keySlot(frame[first], in: database)
+        let others = first + 1..<first + Int(count)
+        return others.allSatisfy { keySlot(frame[$0], in: database) == slot }
             ? .slot(slot) : .crossSlot
     }
 

@@ -31,11 +31,18 @@ package struct RoutedRequest {
 extension KeyPrefetch {
     /// Adds the first key of a request to the group.
     ///
-    /// - Returns: Nil unless the request is valid, and has keys of one slot.
+    /// - Returns: Nil unless the request is a valid command on keys of one slot.
     package mutating func add(
         _ frame: CommandFrame, in database: Database?, by table: CommandTable, seed: HashSeed
     ) -> RoutedRequest? {
         guard let id = table.keyedCommand(of: frame) else { return nil }
+        guard id.isKeyed else {
+            // A script chooses its own commands, but they mostly begin with its first key.
+            if case .slot(let slot) = table.routing(of: frame, for: id, in: database) {
+                add(frame[CommandTable.firstKeyOfScript], in: slot, seed: seed)
+            }
+            return nil
+        }
         let fixed = Int(table.facts[id.index].firstKey)
         let (routing, position) =
             fixed > 0

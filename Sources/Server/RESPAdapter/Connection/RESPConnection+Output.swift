@@ -32,6 +32,7 @@ extension RESPConnection {
         guard count <= OutputPool.retainedCapacity else {
             return writeLarge(after: dependency, context)
         }
+        assert(thread.reply.lentByteCount == 0, "a reply with gaps is copied")
         let output = thread.outputs.buffer(with: thread.reply.bytes, context.channel.allocator)
         thread.reply.removeAll()
         write(output, after: dependency)

@@ -85,6 +85,8 @@ extension RESPConnection {
                 pause = .phaseChanged
             }
         }
+        // An extended batch is counted at once, or each connection of a turn could extend its own.
+        if pause != .phaseChanged, reply.count > outputLimit { pause = .outputFull }
         if !isLoggedIn, !countUnauthenticatedReplies(reply.count) { pause = .phaseChanged }
         server.keyEvents.deliver(in: server)
         countBatch(load)
@@ -355,10 +357,8 @@ extension RESPConnection {
             return admitAndExecute(id, frame, at: .anywhere, into: &reply)
         }
         Client(self).execute(id, frame, into: &reply)
-        // `INFO` and others read all partitions or members. Of the fast commands, `PUBLISH` visits
-        // subscribers, and `AUTH` hashes a password.
-        let flags = thread.commands.flags(of: id)
-        if flags.intersection([.fast, .pubSub, .noAuth]) != .fast { thread.gate.nextRefresh = 0 }
+        // `INFO` and others read all partitions or members.
+        if !thread.commands.flags(of: id).isBrief { thread.gate.nextRefresh = 0 }
     }
 
     // MARK: Replies

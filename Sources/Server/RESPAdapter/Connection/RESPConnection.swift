@@ -306,8 +306,8 @@ final class RESPConnection: ChannelInboundHandler {
         // The slow requests of many clients in one turn do not make this thread a stuck one.
         let now = isClockStale ? NodeClock.now() : thread.gate.refreshedAt
         if now >= end { thread.acknowledgeRound() }
-        inbound.endBatch()
         thread.commitIfTurnIsLong()
+        inbound.endBatch()
     }
 
     /// The rest of the input waits until other connections have had their turn.

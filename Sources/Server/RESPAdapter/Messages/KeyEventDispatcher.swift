@@ -55,9 +55,10 @@ final class KeyEventDispatcher: KeyEventSink {
 
     init(_ serving: ServingState) { self.serving = serving }
 
-    func start(in server: ServerContext, waking executor: EventLoopExecutor) {
-        let deliver: @Sendable () -> Void = { [weak server] in
-            guard let server else { return }
+    /// - Parameter executor: That of an I/O thread.
+    func start(waking executor: EventLoopExecutor) {
+        let deliver: @Sendable () -> Void = {
+            guard let server = IOThread.current?.server else { return }
             server.keyEvents.queue.withLock { $0.isWakeDue = false }
             server.keyEvents.deliver(in: server)
         }

@@ -33,6 +33,8 @@ struct ReplyDependencies {
 struct OutputPool {
     /// Above these a buffer is not kept for the next turn: together, 2 MiB for each loop.
     private static let countLimit = 128
+    /// A lent string must be larger than this, because a smaller reply is copied with its gaps. And
+    /// this must be at least a TLS record, because `TLSHandler` appends to smaller buffers.
     static let retainedCapacity = 16 << 10
 
     private var buffers: [ByteBuffer] = []
@@ -71,7 +73,8 @@ final class IOThread: @unchecked Sendable {
     private static let leaseCheckInterval = Duration.milliseconds(100)
 
     private static let own = ThreadSpecificVariable<IOThread>()
-    /// Nil on a thread that serves no clients.
+    /// Nil on a thread that serves no clients. Callbacks use it in place of a weak reference to the
+    /// thread or the server, which would make each retain of that object slower.
     static var current: IOThread? { own.currentValue }
 
     let eventLoop: any EventLoop
@@ -89,7 +92,7 @@ final class IOThread: @unchecked Sendable {
     let commitActions = CommitActions()
     /// Kept here, because each use of a global constant checks whether it is initialised.
     let commands = ServerCommand.table
-    private let server: ServerContext
+    let server: ServerContext
     private let meter = ThreadMeter()
 
     /// Empty between two callbacks of NIO, so that no connection ever sees the bytes of another. A
@@ -232,9 +235,9 @@ final class IOThread: @unchecked Sendable {
     ///
     /// - Parameter name: Of the thread, for the metrics.
     func followTopology(as name: String) {
-        let reader = server.serving.readers.add { [weak self] in
-            guard let thread = self else { return }
-            thread.eventLoop.execute {
+        let reader = server.serving.readers.add { [executor] in
+            executor.execute {
+                guard let thread = Self.current else { return }
                 thread.acknowledgeRound()
                 thread.waits.checkBlocked(on: thread)
                 thread.pushes.dropMovedChannels(thread.gate)
@@ -336,6 +339,8 @@ final class IOThread: @unchecked Sendable {
     /// up at once would take the processor from the requests of the others.
     @inline(__always)
     func flushLater(_ connection: RESPConnection) {
+        // A connection that holds a reply asks again when its read is complete.
+        guard unflushed.last !== connection else { return }
         unflushed.append(connection)
         if unflushed.count == 1 { eventLoop.assumeIsolated().execute { self.flushAll() } }
     }

@@ -84,7 +84,7 @@ package final class RESPServer: Sendable {
         service.published.parseParameters(with: ClusterParameters.parse)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: settings.threads)
         let threads = group.makeIterator().map { IOThread(context, on: $0) }
-        context.keyEvents.start(in: context, waking: threads[0].executor)
+        context.keyEvents.start(waking: threads[0].executor)
         context.heldMessages.start(on: threads[0])
         context.acceptors.withLock { $0.loops = threads.map(\.eventLoop) }
         for (index, thread) in threads.enumerated() {
