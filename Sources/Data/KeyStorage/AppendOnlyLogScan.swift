@@ -60,6 +60,7 @@ struct AppendOnlyLogScan {
         surplus = rest.filter { $0 != segments.last?.firstNumber }.map { KeySegment.name($0) }
         damage = try findDamage(before: rest, on: disk)
         if Mutant.damageTakenForTornEnd.isPlanted { damage = nil }
+        if Mutant.zerosHideDamage.isPlanted, paddedEnd != nil { damage = nil }
         if isCheckpointLost {
             repair = """
                 the append-only log's 'checkpoint' file is lost, so the latest writes may be \

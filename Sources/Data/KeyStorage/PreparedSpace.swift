@@ -1,4 +1,4 @@
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 
 /// The zeros behind the records of the last segment (see "Records overwrite zeros" in
 /// KeyStorage/DESIGN.md). A flush of records that replace them changes no size and allocates no
@@ -51,7 +51,8 @@ struct PreparedSpace: Sendable {
     ///
     /// - Parameter limit: The size at which the segment is closed.
     mutating func takePiece(behind recordEnd: Int, upTo limit: Int) -> Range<Int>? {
-        let start = max(end, recordEnd)
+        var start = max(end, recordEnd)
+        if Mutant.zerosOverwriteRecords.isPlanted, end > 0 { start = end }
         guard dueByteCount > 0, start < limit else { return nil }
         end = min(limit, (start / pieceByteCount + 1) * pieceByteCount)
         dueByteCount -= end - start

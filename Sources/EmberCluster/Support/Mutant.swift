@@ -136,6 +136,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case oldKeysRemovedEarly = "old-keys-removed-early"
     case unwrittenAcknowledged = "unwritten-acknowledged"
     case damageTakenForTornEnd = "damage-taken-for-torn-end"
+    case zerosHideDamage = "zeros-hide-damage"
+    case zerosOverwriteRecords = "zeros-overwrite-records"
     case damagedPrimaryLeads = "damaged-primary-leads"
     case staleReplicaPromoted = "stale-replica-promoted"
     case loadingPrimaryGivenUp = "loading-primary-given-up"
@@ -253,6 +255,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case repliesBeforeEffects = "replies-before-effects"
     case fullLinkNeverFed = "full-link-never-fed"
     case lastEffectsUnread = "last-effects-unread"
+    case groupFlushedUnsent = "group-flushed-unsent"
+    case deferredCommitForgotten = "deferred-commit-forgotten"
 
     // The planner.
     case stepGuardIgnored = "step-guard-ignored"

@@ -1,4 +1,4 @@
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 
 /// Decides which writes share a flush (see "Group commit" in DataPath/DESIGN.md).
 ///
@@ -58,6 +58,7 @@ package struct GroupCommit: Sendable {
         case .gathering(_, let expectedCount) where writerCount >= expectedCount: return false
         case .flushing, .gathering:
             hasDeferred = true
+            if Mutant.deferredCommitForgotten.isPlanted { hasDeferred = false }
             return true
         }
     }

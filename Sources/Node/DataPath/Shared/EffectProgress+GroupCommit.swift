@@ -1,6 +1,6 @@
 // How the threads of a node use its `GroupCommit`.
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 import Synchronization
 
 extension EffectProgress {
@@ -40,6 +40,7 @@ extension EffectProgress {
         // A thread may have committed in the middle of its turn. It would then leave the sending to
         // the next flush, and the replicas would flush after this node instead of beside it.
         guard groupCommit.withLock({ $0.beginFlush(at: now) }) else { return sendAll() }
+        if Mutant.groupFlushedUnsent.isPlanted { return commit() }
         sendUnsent()
         commit()
     }
