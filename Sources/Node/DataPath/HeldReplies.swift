@@ -1,5 +1,4 @@
-import ClusterEngine
-package import EmberCluster
+public import EmberCluster
 
 /// Replies that wait until the writes they depend on are replicated and persisted as configured
 /// (see "Replicas and failover" in ShardReplication/DESIGN.md).
@@ -11,8 +10,12 @@ package import EmberCluster
 /// A reply leaves when its offset is safe and this node holds the lease. It is never replaced by an
 /// error: a client that repeats an `INCR` after an error would count twice. So when a reply cannot
 /// leave, its connection is closed.
+///
+/// It is inlinable, because unspecialized it takes a third of the instructions of a durable write.
+@usableFromInline
 package struct HeldReplies<Reply> {
     /// What the I/O thread does with the first reply.
+    @usableFromInline
     package enum Step {
         /// Write this reply now.
         case write(Reply)
@@ -22,10 +25,8 @@ package struct HeldReplies<Reply> {
         case wait
     }
 
-    private struct Entry {
-        let reply: Reply
-        let condition: ReplyCondition
-    }
+    @usableFromInline
+    typealias Entry = (reply: Reply, condition: ReplyCondition)
 
     /// How long held replies wait for a lost lease to return. Lower: clients lose their connection
     /// after a short network outage. Higher: clients of a primary that is cut off wait longer.
@@ -33,21 +34,21 @@ package struct HeldReplies<Reply> {
 
     /// A queue whose entries before `start` are removed. It is not a `Deque`, which other modules
     /// would get unspecialized, at 300 instructions for each event loop iteration.
-    private var entries: [Entry?] = []
-    private var start = 0
-    /// The last time at which the lease was known to be valid, or the first reply was held.
-    private var leaseSeenAt = Instant.zero
+    @usableFromInline var entries: [Entry?] = []
+    @usableFromInline var start = 0
+    @usableFromInline var lease = LeaseWatch()
 
     package init() {}
 
+    @inlinable
     package var isEmpty: Bool { start == entries.count }
 
     /// The reply that leaves next.
-    package var first: (reply: Reply, condition: ReplyCondition)? {
-        isEmpty ? nil : entries[start].map { ($0.reply, $0.condition) }
-    }
+    @inlinable
+    package var first: (reply: Reply, condition: ReplyCondition)? { isEmpty ? nil : entries[start] }
 
     /// The waiting reply if there is exactly one; otherwise nil.
+    @inlinable
     package var only: (reply: Reply, condition: ReplyCondition)? {
         entries.count == start + 1 ? first : nil
     }
@@ -58,33 +59,31 @@ package struct HeldReplies<Reply> {
     ///   - offset: The offset of the last effect that the reply depends on.
     ///   - primarySince: ``RoutingSnapshot/primarySince`` when the first command of the reply was
     ///     executed.
+    @inlinable
     package mutating func hold(
         _ reply: Reply, until offset: UInt64, primarySince: Revision, at now: Instant
     ) {
-        if isEmpty { leaseSeenAt = now }
+        if isEmpty { lease.seenAt = now }
         let condition = ReplyCondition(offset: offset, primarySince: primarySince)
         // Most replies depend on the latest writes.
         var position = entries.count
         while position > start, entries[position - 1]?.condition.offset ?? 0 > offset {
             position -= 1
         }
-        entries.insert(Entry(reply: reply, condition: condition), at: position)
+        entries.insert((reply, condition), at: position)
     }
 
     /// Returns the next step for the first reply. The caller repeats this until the answer is
     /// ``Step/wait``.
     ///
     /// - Parameter gate: Brought up to date after `marks` were read.
+    @inlinable
     package mutating func next(_ marks: ReleaseMarks, _ gate: ServingGate) -> Step {
         guard start < entries.count, let condition = entries[start]?.condition else { return .wait }
-        if gate.holdsLease { leaseSeenAt = gate.refreshedAt }
-        switch condition.verdict(marks, gate) {
+        switch lease.verdict(on: condition, marks, gate) {
         case .write: return .write(removeFirst())
         case .close: return .close(removeFirst())
-        case .awaitEffects: return .wait
-        case .awaitLease:
-            let end = leaseSeenAt.advanced(by: Self.leaselessLimit)
-            return gate.mustWait || gate.refreshedAt < end ? .wait : .close(removeFirst())
+        case .awaitEffects, .awaitLease: return .wait
         }
     }
 
@@ -98,6 +97,7 @@ package struct HeldReplies<Reply> {
     }
 
     /// Removes the first reply, whatever it waits for. There must be one.
+    @inlinable
     package mutating func removeFirst() -> Reply {
         guard let entry = entries[start].take() else {
             preconditionFailure("reply \(start) of \(entries.count) was removed before")
@@ -111,5 +111,23 @@ package struct HeldReplies<Reply> {
             start = 0
         }
         return entry.reply
+    }
+}
+
+/// Ends the wait of held replies for a lease that does not return.
+@usableFromInline
+struct LeaseWatch {
+    /// The last time at which the lease was known to be valid, or the first reply was held.
+    @usableFromInline var seenAt = Instant.zero
+
+    @usableFromInline
+    mutating func verdict(
+        on condition: ReplyCondition, _ marks: ReleaseMarks, _ gate: ServingGate
+    ) -> ReplyCondition.Verdict {
+        if gate.holdsLease { seenAt = gate.refreshedAt }
+        let verdict = condition.verdict(marks, gate)
+        guard verdict == .awaitLease, !gate.mustWait else { return verdict }
+        let end = seenAt.advanced(by: HeldReplies<Never>.leaselessLimit)
+        return gate.refreshedAt < end ? .awaitLease : .close
     }
 }

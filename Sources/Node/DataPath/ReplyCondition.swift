@@ -1,8 +1,10 @@
 import ClusterEngine
-@_spi(Mutants) import EmberCluster
+@_spi(Mutants) public import EmberCluster
 
 /// What a held reply waits for (see "Replicas and failover" in ShardReplication/DESIGN.md).
+@usableFromInline
 package struct ReplyCondition: Sendable {
+    @usableFromInline
     package enum Verdict: Sendable {
         case write
         /// The reply must never leave.
@@ -12,9 +14,15 @@ package struct ReplyCondition: Sendable {
     }
 
     /// The offset in the replication stream of the last write that the reply depends on.
-    package let offset: UInt64
+    @usableFromInline package let offset: UInt64
     /// The revision at which this node had become the primary when it executed the command.
     let primarySince: Revision
+
+    @usableFromInline
+    init(offset: UInt64, primarySince: Revision) {
+        self.offset = offset
+        self.primarySince = primarySince
+    }
 
     /// Decides whether the reply may leave now. `gate` must be refreshed after `marks` were read.
     package func verdict(_ marks: ReleaseMarks, _ gate: ServingGate) -> Verdict {
@@ -30,6 +38,7 @@ package struct ReplyCondition: Sendable {
 }
 
 /// A snapshot of the replication offsets that decide whether a held reply may be sent.
+@usableFromInline
 package struct ReleaseMarks: Sendable {
     /// Writes up to this offset are replicated and persisted as configured.
     package var safe: UInt64

@@ -6,6 +6,7 @@ package import EmberCluster
 ///
 /// Each I/O thread has a gate of its own. The thread brings it up to date before each batch of
 /// commands, and again within long batches, so that a batch stops when the lease ends.
+@usableFromInline
 package struct ServingGate {
     /// Number of request and reply bytes between two refreshes. 16 KiB are several hundred small
     /// commands or one large one: about a tenth of a millisecond.
