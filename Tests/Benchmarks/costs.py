@@ -25,7 +25,7 @@ from Tests.System.Support.processes import Process, entered, wait_until
 from Tests.System.Support.servers import Node
 from Tests.System.Support.tools import Failure, product
 
-INSTRUCTIONS = {"GET, P=1": 14_400, "GET, P=16": 2_900, "SET, P=1": 43_500, "SET, P=16": 5_950}
+INSTRUCTIONS = {"GET, P=1": 13_200, "GET, P=16": 2_800, "SET, P=1": 31_500, "SET, P=16": 5_100}
 SECONDS = 3
 # strace slows the servers, so a flush must be slow too, or it would have fewer writes than usual.
 FSYNC_MS = 20
@@ -36,14 +36,16 @@ class Case(NamedTuple):
     clients: Clients
     # The limits for a request, by the number of replicas.
     calls: dict[int, float]
-    # The limit for 100 requests on one member.
-    flushes: float
+    # The limits for 100 requests on one member, likewise.
+    flushes: dict[int, float]
 
 
 CASES = [
-    Case("GET, one client", Clients(1, write_percent=0), {0: 3.3, 1: 3.3, 2: 3.3}, 0.1),
-    Case("SET, one client", Clients(1), {0: 10.5, 1: 18, 2: 24}, 105),
-    Case("SET, 50 clients", Clients(50), {0: 2.5, 1: 2.6, 2: 2.7}, 2.5),
+    Case("GET, one client", Clients(1, write_percent=0), {0: 3.3, 1: 3.3, 2: 3.3},
+         {0: 0.1, 1: 0.1, 2: 0.1}),
+    Case("SET, one client", Clients(1), {0: 10.5, 1: 18, 2: 24}, {0: 105, 1: 105, 2: 105}),
+    # One group needs 2, and two groups 4. A heartbeat to a replica splits about one in four.
+    Case("SET, 50 clients", Clients(50), {0: 2.5, 1: 2.6, 2: 2.7}, {0: 2.4, 1: 2.9, 2: 2.9}),
 ]
 
 
@@ -91,7 +93,7 @@ def measure_calls(_: argparse.Namespace, table: Table) -> None:
                 table.limit(f"{what}: system calls", calls.total() / requests,
                             bar=case.calls[replicas])
                 table.limit(f"{what}: flushes of a member for 100 requests",
-                            100 * flushes / requests, bar=case.flushes)
+                            100 * flushes / requests, bar=case.flushes[replicas])
 
 
 class Costs(Benchmark):
