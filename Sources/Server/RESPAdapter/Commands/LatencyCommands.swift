@@ -37,17 +37,21 @@ enum LatencyCommands {
         reply.integer(events.count(where: request.server.latency.remove))
     }
 
-    /// The name of a container means all its subcommands.
-    private static let idsByName: [String: [CommandID]] = ServerCommand.table.all.reduce(into: [:])
-    { ids, spec in
-        ids[spec.fullName, default: []].append(spec.id)
-        if let container = spec.container { ids["\(container)", default: []].append(spec.id) }
-    }
+    /// Positions in the table of commands. The name of a container means all its subcommands.
+    private static let positionsByName: [String: [Int]] = {
+        var positions: [String: [Int]] = [:]
+        for (position, spec) in ServerCommand.table.all.enumerated() {
+            positions[spec.fullName, default: []].append(position)
+            if let name = spec.container { positions["\(name)", default: []].append(position) }
+        }
+        return positions
+    }()
 
     /// `LATENCY HISTOGRAM [command ...]`
     static func histogram(_ request: Request, into reply: inout ReplyWriter) {
         let names = Set((2..<request.count).map { request.text(at: $0).lowercased() })
-        let ids = Set(names.flatMap { idsByName[$0] ?? [] }).sorted { $0.rawValue < $1.rawValue }
+        let positions = Set(names.flatMap { positionsByName[$0] ?? [] })
+        let ids = positions.sorted().map { ServerCommand.table.all[$0].id }
         let statistics = request.server.statistics
         let chosen =
             names.isEmpty
