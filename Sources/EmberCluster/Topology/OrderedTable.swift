@@ -98,7 +98,8 @@ extension String {
     /// Whether the strings have the same bytes. Use it for names, because `==` treats Unicode
     /// equivalents as equal, such as the Kelvin sign and `K`.
     package func hasSameBytes(as other: String) -> Bool {
-        var (left, right) = (self, other)
+        var left = self
+        var right = other
         return left.withUTF8 { left in right.withUTF8 { left.elementsEqual($0) } }
     }
 }

@@ -175,7 +175,8 @@ extension RESPConnection {
             throw .line(Self.loadingError)
         }
         let delayedSince = calls.loginDelayedSince.take()
-        switch server.authenticator.authenticate(user: name, password: password, from: info.host) {
+        let authenticator = server.access.authenticator
+        switch authenticator.authenticate(user: name, password: password, from: info.host) {
         case .accepted(let login):
             if let delayedSince { thread.waits.noteDelayedLogin(since: delayedSince, on: thread) }
             // Some pools log in again each time that they hand out a connection.

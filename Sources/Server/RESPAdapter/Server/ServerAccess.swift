@@ -24,6 +24,7 @@ final class ServerAccess: Sendable {
     }
 
     let gate: AccessGate
+    let authenticator: Authenticator
     let log = Mutex(AccessLog())
     private let entries = Mutex<[String: Entry]>([:])
     private let grants = Mutex(Grants())
@@ -32,7 +33,10 @@ final class ServerAccess: Sendable {
     /// Nil unless the server runs.
     private let eventLoop = Mutex<(any EventLoop)?>(nil)
 
-    init(_ gate: AccessGate) { self.gate = gate }
+    init(_ service: ClusterService) {
+        gate = service.published.access
+        authenticator = Authenticator(service)
+    }
 
     // MARK: Users
 

@@ -31,7 +31,6 @@ final class ServerContext: Sendable {
 
     let settings: RESPServerSettings
     let service: ClusterService
-    let authenticator: Authenticator
     let published: PublishedState
     /// That of ``published``, one load nearer to the path of a request.
     let serving: ServingState
@@ -71,7 +70,6 @@ final class ServerContext: Sendable {
     ) {
         self.settings = settings
         self.service = service
-        authenticator = Authenticator(service)
         self.keyspace = keyspace
         self.logger = logger
         published = service.published
@@ -86,7 +84,7 @@ final class ServerContext: Sendable {
         memory = ClientMemory(settings)
         pushLimits = PushLimits(settings)
         broker = Broker(service.published.serving.messages, limits: pushLimits, logger: logger)
-        access = ServerAccess(service.published.access)
+        access = ServerAccess(service)
         connectionLimit = ConnectionLimit(settings)
     }
 
