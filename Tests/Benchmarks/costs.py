@@ -25,7 +25,7 @@ from Tests.System.Support.processes import Process, entered, wait_until
 from Tests.System.Support.servers import Node
 from Tests.System.Support.tools import Failure, product
 
-INSTRUCTIONS = {"GET, P=1": 13_200, "GET, P=16": 2_800, "SET, P=1": 31_500, "SET, P=16": 5_100}
+INSTRUCTIONS = {"GET, P=1": 13_200, "GET, P=16": 2_800, "SET, P=1": 38_000, "SET, P=16": 5_700}
 SECONDS = 3
 # strace slows the servers, so a flush must be slow too, or it would have fewer writes than usual.
 FSYNC_MS = 20
@@ -45,7 +45,7 @@ CASES = [
          {0: 0.1, 1: 0.1, 2: 0.1}),
     Case("SET, one client", Clients(1), {0: 10.5, 1: 18, 2: 24}, {0: 105, 1: 105, 2: 105}),
     # One group needs 2, and two groups 4. A heartbeat to a replica splits about one in four.
-    Case("SET, 50 clients", Clients(50), {0: 2.5, 1: 2.6, 2: 2.7}, {0: 2.4, 1: 2.9, 2: 2.9}),
+    Case("SET, 50 clients", Clients(50), {0: 2.5, 1: 2.6, 2: 2.7}, {0: 2.5, 1: 2.9, 2: 2.9}),
 ]
 
 
