@@ -46,6 +46,9 @@ import Testing
         for shard in Self.shards {
             let own = runs.filter { $0.shard == shard }.map(\.range)
             #expect(map.slots(of: shard).ranges == own, comment)
+            #expect(map.count(of: shard) == own.reduce(0) { $0 + $1.count }, comment)
+            #expect(map.hasSlots(shard) == !own.isEmpty, comment)
+            #expect(map.slotsByShard[shard]?.ranges == (own.isEmpty ? nil : own), comment)
         }
     }
 
@@ -79,6 +82,7 @@ import Testing
             #expect(map.slots(of: kept) == slots(0, 99))
             #expect(map.slots(of: lost).isEmpty)
             #expect(map.slots(of: next) == slots(100, 199))
+            #expect([kept, lost, next].map(map.count(of:)) == [100, 0, 100])
             #expect(map.runs.map(\.shard) == [kept, next])
         }
         map.unassign(slots(0, 99))

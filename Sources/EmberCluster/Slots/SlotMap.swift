@@ -2,10 +2,29 @@
 ///
 /// Invariant: an entry is 0 (unassigned) or `1 + position` of a shard in `shards`.
 public struct SlotMap: Hashable, Sendable {
+    /// What the map knows of one shard's slots without a walk.
+    private struct Extent {
+        var count = 0
+        /// All of its slots are among these. The bounds do not shrink until it has no slots.
+        var bounds = 0..<0
+
+        mutating func add(_ index: Int) {
+            bounds =
+                count == 0
+                ? index..<index + 1
+                : min(index, bounds.lowerBound)..<max(index + 1, bounds.upperBound)
+            count += 1
+        }
+    }
+
     private var owners: [UInt16]
     /// The shards that own or once owned a slot. `owners` refers to them by position, so a shard
     /// keeps its position while it has slots.
     private var shards: [ShardID]
+    /// One for each element of `shards`.
+    private var extents: [Extent] = []
+    /// The entry of `owners` that stands for each element of `shards`.
+    private var entries: [ShardID: UInt16] = [:]
     /// Number of slots with an owner.
     public private(set) var assignedCount: Int
 
@@ -57,23 +76,44 @@ public struct SlotMap: Hashable, Sendable {
     /// Takes the slots from their owners. Slots without an owner are ignored.
     public mutating func unassign(_ slots: SlotSet) {
         for slot in slots.slots where owners[slot.index] != 0 {
+            extents[Int(owners[slot.index]) - 1].count -= 1
             owners[slot.index] = 0
             assignedCount -= 1
         }
     }
 
-    /// The slots of one shard. Walks the whole map.
+    /// The number of slots that the shard owns. O(1).
+    public func count(of shard: ShardID) -> Int {
+        entries[shard].map { extents[Int($0) - 1].count } ?? 0
+    }
+
+    /// Whether the shard owns a slot. O(1).
+    public func hasSlots(_ shard: ShardID) -> Bool { count(of: shard) > 0 }
+
+    /// The slots of one shard. Walks the map from the shard's first slot to its last, which is all
+    /// of a fragmented map. A loop over all shards should use ``slotsByShard``.
     public func slots(of shard: ShardID) -> SlotSet {
-        guard let position = shards.firstIndex(of: shard) else { return SlotSet() }
-        return slots(of: UInt16(position + 1))
+        guard let owner = entries[shard], extents[Int(owner) - 1].count > 0 else {
+            return SlotSet()
+        }
+        return slots(of: owner, within: extents[Int(owner) - 1].bounds)
+    }
+
+    /// The slots of each shard that has some, from one walk over the map.
+    public var slotsByShard: [ShardID: SlotSet] {
+        var sets = [SlotSet](repeating: SlotSet(), count: shards.count)
+        forEachRun { range, owner in if owner != 0 { sets[Int(owner) - 1].insert(range) } }
+        return Dictionary(uniqueKeysWithValues: zip(shards, sets).filter { !$1.isEmpty })
     }
 
     /// The slots that nobody serves.
-    public var unassigned: SlotSet { slots(of: 0) }
+    public var unassigned: SlotSet {
+        isComplete ? SlotSet() : slots(of: 0, within: owners.indices)
+    }
 
-    private func slots(of owner: UInt16) -> SlotSet {
+    private func slots(of owner: UInt16, within bounds: Range<Int>) -> SlotSet {
         var slots = SlotSet()
-        forEachRun { range, other in if other == owner { slots.insert(range) } }
+        forEachRun(within: bounds) { range, other in if other == owner { slots.insert(range) } }
         return slots
     }
 
@@ -104,11 +144,14 @@ public struct SlotMap: Hashable, Sendable {
 
     /// Calls `body` for each run of slots with the same owner. This runs many times for every
     /// change of the topology, so it compares four slots at a time, without bounds checks.
-    private func forEachRun(_ body: (SlotRange, UInt16) -> Void) {
+    /// The first run begins with `bounds`, and the last one may reach beyond them.
+    private func forEachRun(
+        within bounds: Range<Int> = 0..<HashSlot.count, _ body: (SlotRange, UInt16) -> Void
+    ) {
         owners.withUnsafeBytes { bytes in
             let owners = bytes.bindMemory(to: UInt16.self)
-            var start = 0
-            while start < owners.count {
+            var start = bounds.lowerBound
+            while start < bounds.upperBound {
                 let owner = owners[start]
                 let four = UInt64(owner) &* 0x0001_0001_0001_0001
                 var end = start &+ 1
@@ -128,21 +171,25 @@ public struct SlotMap: Hashable, Sendable {
     }
 
     private mutating func give(_ slot: HashSlot, to owner: UInt16) {
-        if owners[slot.index] == 0 { assignedCount += 1 }
+        let former = Int(owners[slot.index])
+        if former == 0 { assignedCount += 1 } else { extents[former - 1].count -= 1 }
+        extents[Int(owner) - 1].add(slot.index)
         owners[slot.index] = owner
     }
 
     private mutating func position(of shard: ShardID) -> UInt16 {
-        if let known = shards.firstIndex(of: shard) { return UInt16(known + 1) }
-        var isUsed = [Bool](repeating: false, count: shards.count + 1)
-        for owner in owners { isUsed[Int(owner)] = true }
+        if let known = entries[shard] { return known }
         // Reuse the position of a shard that has no slots any more, so that the list stays bounded.
-        if let free = shards.indices.first(where: { !isUsed[$0 + 1] }) {
-            shards[free] = shard
-            return UInt16(free + 1)
+        let position = extents.firstIndex { $0.count == 0 } ?? shards.count
+        if position < shards.count {
+            entries[shards[position]] = nil
+            shards[position] = shard
+        } else {
+            shards.append(shard)
+            extents.append(Extent())
         }
-        shards.append(shard)
-        return UInt16(shards.count)
+        entries[shard] = UInt16(position + 1)
+        return UInt16(position + 1)
     }
 
     /// Two maps are equal when every slot has the same owner, whatever the order of assignment.

@@ -191,6 +191,6 @@ extension ClusterState {
 
     /// Whether the shard has slots, or a migration is bringing it some.
     package func holdsKeys(_ shard: ShardID) -> Bool {
-        !slots.slots(of: shard).isEmpty || migration(to: [shard]) != nil
+        slots.hasSlots(shard) || migration(to: [shard]) != nil
     }
 }

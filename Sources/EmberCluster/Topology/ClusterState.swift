@@ -151,6 +151,13 @@ public struct ClusterState: Hashable, Sendable {
         return slots.slots(of: shard.id)
     }
 
+    /// The number of ``slots(servedBy:)``, without a walk over the slots.
+    public func slotCount(servedBy node: NodeID) -> Int {
+        guard let shard = nodes[node].flatMap({ shards[$0.shard] }), shard.primary == node
+        else { return 0 }
+        return slots.count(of: shard.id)
+    }
+
     /// The node's role in its shard; nil if the node is not a member.
     public func role(of node: NodeID) -> NodeRole? {
         guard let shard = nodes[node].flatMap({ shards[$0.shard] }) else { return nil }

@@ -98,7 +98,7 @@ extension ClusterState {
     /// loses a copy. Merging such shards may be the only way to free the nodes for their replicas.
     package func refusal(ofMovingFrom source: ShardID, to target: ShardID) -> ClusterError? {
         let areAlone = shards[source]?.floor == .rising && shards[target]?.floor == .rising
-        return areAlone && !slots.slots(of: target).isEmpty ? nil : refusal(ofSlotsFor: target)
+        return areAlone && slots.hasSlots(target) ? nil : refusal(ofSlotsFor: target)
     }
 
     // MARK: Changes

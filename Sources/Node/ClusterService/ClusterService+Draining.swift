@@ -71,7 +71,7 @@ extension ClusterView {
         guard let shard = state.shards[node.shard], shard.primary == id else {
             return .migrate(MigrationPlan([]))
         }
-        guard !state.slots.slots(of: shard.id).isEmpty else {
+        guard state.slots.hasSlots(shard.id) else {
             return .migrate(MigrationPlan([]).draining([shard.id]))
         }
         if state.hasDatabases {
@@ -127,7 +127,7 @@ extension ClusterState {
             let running = leaving.filter { $0.job.status == .running }
             return !leaving.isEmpty
                 && running.reduce(0) { $0 + remaining(of: $1.move).count }
-                    == slots.slots(of: shard).count
+                    == slots.count(of: shard)
         }
         return Set(emptied)
     }
@@ -143,7 +143,7 @@ extension ClusterState {
             if isRepeated { return leaving.count == plan.moves.count }
             let rest = leaving.reduce(0) { $0 + remaining(of: $1).count }
             return job.status == .running && shards[node.shard]?.primary == node.id && rest > 0
-                && rest == slots.slots(of: node.shard).count && migration(to: [node.shard]) == nil
+                && rest == slots.count(of: node.shard) && migration(to: [node.shard]) == nil
         default: return false
         }
     }

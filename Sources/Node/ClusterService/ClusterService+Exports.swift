@@ -127,7 +127,7 @@ extension ClusterService {
     private static func blockers(toExportFrom state: ClusterState) -> [ClusterError] {
         if let slot = state.slots.unassigned.ranges.first?.start { return [.slotUnassigned(slot)] }
         let shard = state.shards.first {
-            state.hasWriteOutage($0) && !state.slots.slots(of: $0.id).isEmpty
+            state.hasWriteOutage($0) && state.slots.hasSlots($0.id)
         }
         guard let shard else { return [] }
         return [
@@ -174,7 +174,7 @@ extension ClusterService {
     private func unreportedEmptyRestart(in state: ClusterState) async -> ShardID? {
         for known in state.automation.keyOrigins.shards {
             guard let shard = state.shards[known.id], known.origin < shard.primarySince,
-                !state.slots.slots(of: shard.id).isEmpty,
+                state.slots.hasSlots(shard.id),
                 case .dataOrigin(let origin)? = try? await ask(.dataOrigin, of: shard.primary)
             else { continue }
             if origin > known.origin { return shard.id }

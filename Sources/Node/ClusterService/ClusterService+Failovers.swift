@@ -124,7 +124,7 @@ extension ClusterService {
     package func handOver(within limit: Duration) async -> Handover {
         let view = view
         guard let shard = view.ownShard, !shard.replicas.isEmpty,
-            !view.state.slots.slots(of: shard.id).isEmpty
+            view.state.slots.hasSlots(shard.id)
         else { return .notNeeded }
         let deadline = deadline(limit)
         let heirs = shard.replicas.filter { view.state.nodes[$0]?.promotion != .mustNot }

@@ -220,7 +220,7 @@ extension ClusterState {
     {
         if survivors.isEmpty {
             return """
-                has no surviving node, so its \(slots.slots(of: shard.id).count) slots stay \
+                has no surviving node, so its \(slots.count(of: shard.id)) slots stay \
                 unavailable; run 'emberctl recover shard \(shard.id.short)' afterwards
                 """
         }

@@ -23,7 +23,7 @@ extension ClusterService {
     /// because clients behind a proxy must still read, and delete keys to free memory.
     package var primaryRole: RoleVerdict {
         let view = view
-        let count = view.state.slots(servedBy: view.selfID).count
+        let count = view.state.slotCount(servedBy: view.selfID)
         guard count > 0 else { return .no("this node owns no slots") }
         if let seal = view.state.seal {
             return .no("this node owns \(count) slots but is joining cluster \(seal.target)")

@@ -60,7 +60,7 @@ package struct ClusterSummary: Hashable, Sendable {
         var serving = 0
         var readOnly: [ShardID] = []
         for shard in view.state.shards {
-            let count = view.state.slots.slots(of: shard.id).count
+            let count = view.state.slots.count(of: shard.id)
             let service = view.service(of: shard)
             slots[Int(service.rawValue)] += count
             guard count > 0 else { continue }

@@ -139,8 +139,8 @@ package struct ReadinessCheck: Sendable {
     }
 
     private static func lease(_ view: ClusterView, isHeld: Bool) -> ReadinessCheck {
-        let slots = view.state.slots(servedBy: view.selfID).count
-        if slots > 0, view.preview?.slots(servedBy: view.selfID).isEmpty == true {
+        let slots = view.state.slotCount(servedBy: view.selfID)
+        if slots > 0, view.preview?.slotCount(servedBy: view.selfID) == 0 {
             let message = """
                 another node has taken over as the shard's primary, but this node cannot save \
                 its new role; check this node's disk

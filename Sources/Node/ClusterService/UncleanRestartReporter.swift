@@ -31,7 +31,7 @@ package struct UncleanRestartReporter: Sendable {
             let view = service.view
             guard view.raft.applied.rawValue >= since else { continue }
             let state = view.state
-            guard state.failovers[since] == nil, !state.slots.slots(of: status.shard).isEmpty
+            guard state.failovers[since] == nil, state.slots.hasSlots(status.shard)
             else { return }
             let restart = UncleanRestart(
                 of: status.shard, primarySince: since, at: service.wallMilliseconds())

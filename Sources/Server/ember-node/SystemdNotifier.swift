@@ -47,7 +47,7 @@ struct SystemdNotifier {
         let shard = view.selfNode.flatMap { view.state.shards[$0.shard] }
         var role =
             shard?.primary == view.selfID
-            ? "primary of \(view.state.slots(servedBy: view.selfID).count) slots" : "replica"
+            ? "primary of \(view.state.slotCount(servedBy: view.selfID)) slots" : "replica"
         if view.state.isSpare(view.selfID) { role = "spare" }
         return role + (failing.first.map { "; \($0.message)" } ?? "")
     }

@@ -191,7 +191,7 @@ extension ChangePlan {
     /// covers only shards with slots.
     mutating func addRisk(ofErasingLostKeysOn node: NodeID, in state: ClusterState) {
         guard state.holdsLostKeys(node), let shard = state.nodes[node]?.shard,
-            state.slots.slots(of: shard).isEmpty
+            !state.slots.hasSlots(shard)
         else { return }
         let message = """
             node \(node.short) may hold the only copy of keys that its primary lost; if the node \
