@@ -17,6 +17,11 @@ final class LeaseChecker: Checker {
         let slots: SlotSet
         let generation: UInt64
         var until: Instant
+
+        func covers(_ other: Grant) -> Bool {
+            cluster == other.cluster && timeline == other.timeline && shard == other.shard
+                && slots == other.slots
+        }
     }
 
     private var grants: [Int: Grant] = [:]
@@ -44,11 +49,15 @@ final class LeaseChecker: Checker {
         var paused = state.pausedSlots.reduce(SlotSet()) { $0.union($1.move.slots) }
         // Two nodes serve an open slot. ``OpenSlotChecker`` follows each of its keys.
         for open in state.openSlots { paused.insert(open.slot) }
-        grants[node.index] = Grant(
+        let grant = Grant(
             cluster: state.id, timeline: state.timeline, shard: own.shard,
             slots: state.slots(servedBy: own.id).subtracting(paused),
             generation: generation, until: deadline)
-        compare(node, in: world)
+        let former = grants.updateValue(grant, forKey: node.index)
+        // An overlap begins when one of two nodes gains something, and that node compares itself
+        // with all others. Only a recovery can make two grants conflict that have not changed.
+        let isContinued = former.map { $0.covers(grant) && isHeld($0, by: node, in: world) } == true
+        if !isContinued || world.recovery.isOn { compare(node, in: world) }
     }
 
     func released(since revision: Revision, by node: SimNode, in world: World) {

@@ -6,9 +6,11 @@ struct SimNetwork {
     private let conditions: NetworkConditions
     private let count: Int
     private var nodeOfPort: [UInt16: Int] = [:]
-    /// By sender * count + receiver: how many faults block the way.
-    private var blocks: [Int]
+    /// By sender * count + receiver: how many faults block the way. Clear ways have no entry.
+    private var blocks: [Int: Int] = [:]
     private var everBlocked: Set<Int> = []
+    /// The nodes that no packet reaches or leaves any more.
+    private var unplugged: Set<Int> = []
     var random: SplitMix64
     /// Added to the loss of the conditions.
     var extraLoss = 0
@@ -20,17 +22,22 @@ struct SimNetwork {
     var isHealed = false
     /// Bit mask of the nodes that reach the second coordinator at the address of the first.
     var misdirected: UInt64 = 0
-    /// Between the control threads.
-    var links: [SimLink] = []
-    /// Between replicas and their primaries.
-    var dataLinks: [SimDataLink] = []
+    /// Between the control threads. Some of them may be broken.
+    private(set) var links: [SimLink] = []
+    /// The number of ``links`` after the broken ones were last removed.
+    private var sweptLinkCount = 0
+    /// By node: its connections to its primary, its replicas and other shards.
+    private(set) var dataLinks: [[SimDataLink]]
+    /// By node: what it has sent, and what was sent to it.
+    private(set) var traffic: [Traffic]
 
     init(_ conditions: NetworkConditions, count: Int, random: SplitMix64) {
         self.conditions = conditions
         self.count = count
         self.random = random
         lossOfNode = Array(repeating: 0, count: count)
-        blocks = Array(repeating: 0, count: count * count)
+        dataLinks = Array(repeating: [], count: count)
+        traffic = Array(repeating: Traffic(), count: count)
     }
 
     // MARK: Addresses
@@ -44,7 +51,47 @@ struct SimNetwork {
         return found == 0 && misdirected >> UInt64(sender) & 1 == 1 ? count - 1 : found
     }
 
+    // MARK: Connections
+
+    mutating func add(_ link: SimLink) {
+        if links.count > 2 * sweptLinkCount { removeBrokenLinks() }
+        links.append(link)
+    }
+
+    mutating func removeBrokenLinks() {
+        links.removeAll(where: \.isBroken)
+        sweptLinkCount = links.count
+    }
+
+    mutating func add(_ link: SimDataLink) {
+        let opener = link[.opener].node
+        let listener = link[.listener].node
+        for node in opener == listener ? [opener] : [opener, listener] {
+            dataLinks[node].removeAll(where: \.isOver)
+            dataLinks[node].append(link)
+        }
+    }
+
+    /// When a run is over, nobody needs to learn that a connection has ended.
+    mutating func forgetLinks() { links = [] }
+
+    /// By node: the open connections of both kinds, whichever end has opened them.
+    var connectionCounts: [Int] {
+        var counts = dataLinks.map { $0.count(where: \.isIntact) }
+        for link in links where !link.isBroken {
+            counts[link.from] += 1
+            counts[link.to] += 1
+        }
+        return counts
+    }
+
     // MARK: Packets
+
+    /// Counts a datagram, or one write to a connection, at both nodes.
+    mutating func count(_ byteCount: Int, from: Int, to: Int) {
+        traffic[from].add(byteCount)
+        traffic[to].add(byteCount)
+    }
 
     /// Whether a fault drops packets anywhere.
     var isLossy: Bool { extraLoss > 0 || lossOfNode.contains { $0 > 0 } }
@@ -77,14 +124,16 @@ struct SimNetwork {
 
     // MARK: Partitions
 
-    func isBlocked(_ from: Int, _ to: Int) -> Bool { blocks[from * count + to] > 0 }
+    func isBlocked(_ from: Int, _ to: Int) -> Bool {
+        blocks[from * count + to] != nil || unplugged.contains(from) || unplugged.contains(to)
+    }
 
     func isBlockedEitherWay(_ first: Int, _ second: Int) -> Bool {
         isBlocked(first, second) || isBlocked(second, first)
     }
 
     /// Whether no link is blocked.
-    var isWhole: Bool { blocks.allSatisfy { $0 == 0 } }
+    var isWhole: Bool { blocks.isEmpty && unplugged.isEmpty }
 
     /// In either direction.
     func wasEverBlocked(_ first: Int, _ second: Int) -> Bool {
@@ -92,23 +141,37 @@ struct SimNetwork {
     }
 
     mutating func block(_ from: Int, _ to: Int) {
-        blocks[from * count + to] += 1
+        blocks[from * count + to, default: 0] += 1
         everBlocked.insert(from * count + to)
     }
 
     mutating func unblock(_ from: Int, _ to: Int) {
         // A way that was cleared in the meantime stays clear.
-        blocks[from * count + to] = max(0, blocks[from * count + to] - 1)
+        blocks[from * count + to] = blocks[from * count + to].flatMap { $0 > 1 ? $0 - 1 : nil }
     }
 
+    /// Blocks all ways from and to the node, for the rest of the run.
+    mutating func unplug(_ node: Int) { unplugged.insert(node) }
+
     mutating func clear(_ first: Int, _ second: Int) {
-        blocks[first * count + second] = 0
-        blocks[second * count + first] = 0
+        blocks[first * count + second] = nil
+        blocks[second * count + first] = nil
     }
 
     mutating func unblockAll() {
-        blocks = Array(repeating: 0, count: count * count)
+        blocks = [:]
         extraLoss = 0
         extraLatency = 0
+    }
+}
+
+/// Messages between nodes, and their bytes without the headers of IP, UDP and TCP.
+struct Traffic {
+    private(set) var messageCount = 0
+    private(set) var byteCount = 0
+
+    fileprivate mutating func add(_ byteCount: Int) {
+        messageCount += 1
+        self.byteCount += byteCount
     }
 }

@@ -5,6 +5,8 @@ import WireCodec
 final class SimLink {
     let from: Int
     let to: Int
+    /// The bus port at which the sender has reached the receiver.
+    let port: UInt16
     /// With ``toBootCount``, it names the two processes that the link connects.
     let fromBootCount: Int
     var toBootCount = 0
@@ -30,9 +32,10 @@ final class SimLink {
     // The receiver's side, as `BusStreamHandler` keeps it.
     var reader = BusStreamReader(level: FeatureLevel.highest.number)
 
-    init(from: Int, to: Int, fromBootCount: Int) {
+    init(from: Int, to: Int, at port: UInt16, fromBootCount: Int) {
         self.from = from
         self.to = to
+        self.port = port
         self.fromBootCount = fromBootCount
     }
 }

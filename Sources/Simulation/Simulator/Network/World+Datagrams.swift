@@ -12,6 +12,7 @@ extension World {
             let bytes = GossipDatagram.bytes(cluster: cluster, packet)
         else { return }
         counters.datagrams += 1
+        network.count(bytes.count, from: node.index, to: target)
         if network.isBlocked(node.index, target) { return }
         if network.drawLoss(node.index, target) { return }
         let copies = network.random.chance(plan.network.duplication) ? 2 : 1

@@ -29,7 +29,8 @@ extension World {
         guard let target = network.node(at: stream.address, from: node.index) else {
             return schedule(.connected(stream, nil), for: node, at: time + SimStream.connectTimeout)
         }
-        let link = SimLink(from: node.index, to: target, fromBootCount: node.bootCount)
+        let link = SimLink(
+            from: node.index, to: target, at: stream.address.busPort, fromBootCount: node.bootCount)
         stream.state = .connecting(link)
         let isBlocked = network.isBlockedEitherWay(node.index, target)
         let delay = isBlocked ? SimStream.connectTimeout : network.drawHandshake(node.index, target)
@@ -49,7 +50,7 @@ extension World {
         link.reader = BusStreamReader(level: nodes[link.to].highestLevel.number)
         stream.state = .open(link)
         stream.openedAt = time
-        network.links.append(link)
+        network.add(link)
         transmit(process.engine.peerIdentity.greeting, on: link)
         for frame in stream.queue { transmit(frame, on: link) }
         stream.queue = []
@@ -57,6 +58,7 @@ extension World {
 
     private func transmit(_ frame: [UInt8], on link: SimLink) {
         guard !link.isBroken, !giveUp(link) else { return }
+        network.count(frame.count, from: link.from, to: link.to)
         let arrival = max(link.lastArrival, time + network.drawSegmentDelay(link.from, link.to))
         link.lastArrival = arrival
         for arriving in attacker?.frames(replacing: frame) ?? [frame] {
@@ -200,7 +202,7 @@ extension World {
         }
         if node.isPaused { return node.backlog.append(.linkEnded(link)) }
         link.isReported = true
-        for stream in process.streams {
+        for stream in process.streams[link.port] ?? [] {
             if case .open(let open) = stream.state, open === link { broke(stream, of: node) }
         }
     }
@@ -227,14 +229,14 @@ extension World {
             let ends = (link.from, link.to)
             if ends == (first, second) || ends == (second, first) { end(link) }
         }
-        network.links.removeAll(where: \.isBroken)
+        network.removeBrokenLinks()
     }
 
     /// This node speaks for another cluster now: every stream begins again with a new hello. What
     /// was sent is still delivered.
     func restartStreams(of process: SimProcess) {
-        for stream in process.streams { stream.isClosed = true }
-        process.streams = []
+        for stream in process.streams.values.joined() { stream.isClosed = true }
+        process.streams = [:]
     }
 
     /// The process is gone. What it had sent may arrive or not; what was sent to it does not.
@@ -246,6 +248,6 @@ extension World {
                 link.inFlight = []
             }
         }
-        network.links.removeAll(where: \.isBroken)
+        network.removeBrokenLinks()
     }
 }

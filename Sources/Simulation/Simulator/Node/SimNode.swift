@@ -190,7 +190,8 @@ package final class SimProcess {
     var moves = MoveTracker()
     var logWriter: SimLogWriter
     var store: NodeStore<SimVolume> { logWriter.store }
-    var streams: [SimStream] = []
+    /// By the bus port of the receiver.
+    var streams: [UInt16: [SimStream]] = [:]
     /// Whether there are new inputs that no turn has handled.
     var isTurnDue = false
     /// See ``Plan/backlogByteLimit``.
@@ -247,26 +248,19 @@ package final class SimProcess {
     // MARK: Streams
 
     func stream(to address: NodeAddress, for kind: FrameKind) -> SimStream {
-        if let known = streams.first(where: {
-            $0.address.busPort == address.busPort && $0.kind == kind
-        }) {
-            return known
-        }
+        if let known = streams[address.busPort]?.first(where: { $0.kind == kind }) { return known }
         let stream = SimStream(to: address, for: kind)
-        streams.append(stream)
+        streams[address.busPort, default: []].append(stream)
         return stream
     }
 
     func wakeStreams(to address: NodeAddress) {
-        for stream in streams where stream.address.busPort == address.busPort { stream.wake() }
+        for stream in streams[address.busPort] ?? [] { stream.wake() }
     }
 
     /// Messages that are already sent still arrive, perhaps long after later ones.
     func renewStreams(to address: NodeAddress) {
-        for stream in streams where stream.address.busPort == address.busPort {
-            stream.isClosed = true
-        }
-        streams.removeAll(where: \.isClosed)
+        for stream in streams.removeValue(forKey: address.busPort) ?? [] { stream.isClosed = true }
     }
 }
 

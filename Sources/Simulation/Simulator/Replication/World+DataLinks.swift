@@ -33,8 +33,7 @@ extension World {
         else { return schedule(.dataRefused(end), at: time + network.drawLatency()) }
         let listener = SimDataLink.End(process: node.processID, link: accepted)
         let link = SimDataLink(from: end, to: listener)
-        network.dataLinks.removeAll(where: \.isOver)
-        network.dataLinks.append(link)
+        network.add(link)
         asking.messageThread?.opened(link, as: .opener)
         process.messageThread?.opened(link, as: .listener)
         schedule(.dataWritable(end), at: time)
@@ -42,7 +41,7 @@ extension World {
 
     /// The open connection that a process knows by this name.
     func connection(at end: SimDataLink.End) -> (link: SimDataLink, side: SimDataLink.Side)? {
-        for link in network.dataLinks {
+        for link in network.dataLinks[end.node] {
             let side: SimDataLink.Side = link[.opener] == end ? .opener : .listener
             if link[side] == end, !link.way(to: side).isUnread { return (link, side) }
         }
@@ -75,6 +74,7 @@ extension World {
     func transmit(_ bytes: [UInt8], on link: SimDataLink, to side: SimDataLink.Side) {
         // A connection that was reset carries nothing more.
         guard !link.way(to: side).isEnded else { return }
+        network.count(bytes.count, from: link[side.other].node, to: link[side].node)
         if link.carriesStream { link.update(to: side) { $0.countEffects(in: bytes) } }
         // Segments end anywhere.
         let cut = dataRandom.chance(200) ? 1 + dataRandom.below(bytes.count) : bytes.count
@@ -113,7 +113,7 @@ extension World {
     /// The process is gone. Without a witness that holds its sockets, so is a part of what it had
     /// sent. Without power its kernel is silent.
     func dropDataLinks(of node: SimNode, isSilent: Bool) {
-        for link in network.dataLinks {
+        for link in network.dataLinks[node.index] {
             guard let side = link.side(of: node) else { continue }
             let isHeld = !isSilent && plan.hasWitness && side == .listener && link.carriesStream
             if dataRandom.chance(500), !isHeld {
@@ -132,7 +132,7 @@ extension World {
 
     /// Somebody between the two resets the connection.
     func resetDataLinks(between first: Int, and second: Int) {
-        for link in network.dataLinks {
+        for link in network.dataLinks[first] {
             let ends = [link[.opener].node, link[.listener].node]
             guard ends == [first, second] || ends == [second, first] else { continue }
             for side in [SimDataLink.Side.opener, .listener] {

@@ -108,9 +108,7 @@ extension World {
                 // A destroyed spare stays listed while the planner may take no step.
                 return state.holdsKeys(shard.id) || !isDestroyed(shard.primary)
             }
-            let isPrimary = process.keyspace.partitions.withPartition(0) { $0.role } == .primary
-            return !isPrimary || process.replicator.assignment?.since != shard.primarySince
-                || process.published.leaseDeadline <= node.clock.now(at: time)
+            return !process.serves(shard, at: node.clock.now(at: time))
         }.map(\.id)
     }
 
@@ -148,5 +146,13 @@ extension World {
             replica.keyspace.digest(of: slot).digest != primary.keyspace.digest(of: slot).digest
         }
         return slot.map { "has other keys in slot \($0)" }
+    }
+}
+
+extension SimProcess {
+    /// Whether its data path is the shard's present primary, and has a lease.
+    func serves(_ shard: Shard, at now: Instant) -> Bool {
+        keyspace.partitions.withPartition(0) { $0.role } == .primary
+            && replicator.assignment?.since == shard.primarySince && now < published.leaseDeadline
     }
 }

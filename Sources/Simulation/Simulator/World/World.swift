@@ -323,6 +323,7 @@ package final class World: @unchecked Sendable {
     func close() {
         isOver = true
         isWorkloadOver = true
+        network.forgetLinks()
         for node in nodes { end(node, .killed) }
         executor.drain()
         while let (_, event) = queue.next() {
