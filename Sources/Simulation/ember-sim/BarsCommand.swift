@@ -16,6 +16,20 @@ struct BarsCommand: ParsableCommand {
     var noiseHours: UInt?
     @Option(help: "Measures instead the processor time of a plan for so many nodes, at least 10.")
     var planNodes: UInt?
+    @Option(
+        parsing: .upToNextOption,
+        help: """
+            Lets clusters of these sizes form, idle, grow and lose a zone instead, and compares \
+            each with the first.
+            """)
+    var nodes: [Int] = []
+
+    func validate() throws {
+        let range = ScaleBar.nodeCountRange
+        guard nodes.allSatisfy(range.contains) else {
+            throw ValidationError("--nodes must be \(range.lowerBound) to \(range.upperBound)")
+        }
+    }
 
     func run() throws {
         var isMet = true
@@ -33,6 +47,14 @@ struct BarsCommand: ParsableCommand {
             report([BalanceBar(hours: Int(noiseHours), seed: seed).measure()])
         } else if let planNodes {
             report(PlanningBar(nodeCount: max(10, Int(planNodes))).measure(by: processorSeconds))
+        } else if !nodes.isEmpty {
+            var first: ScaleReport?
+            for count in nodes {
+                let result = ScaleBar(nodeCount: count, seed: seed).measure(progress: show)
+                print(result.lines.joined(separator: "\n"))
+                report(result.bars(comparedWith: first))
+                first = first ?? result
+            }
         } else {
             for nodes in [3, 5] {
                 for loss in [0, 10] {
@@ -44,6 +66,14 @@ struct BarsCommand: ParsableCommand {
             }
         }
         guard isMet else { throw ExitCode.failure }
+    }
+
+    /// Prints a line of progress, with the processor time and the peak memory of this program.
+    private func show(_ line: String) {
+        var usage = rusage()
+        getrusage(RUSAGE_SELF.rawValue, &usage)
+        print("[\(Int(processorSeconds())) s, \(usage.ru_maxrss * 1_024 / 1_000_000) MB] \(line)")
+        fflush(nil)
     }
 
     /// Other programs on the machine do not count.

@@ -1,8 +1,7 @@
 import EmberCluster
 import GossipProtocol
 
-/// 1,000 nodes at 1 % loss: what an idle node sends, and how soon a killed one is suspected by the
-/// first and dead to the last.
+/// 1,000 nodes at 1 % loss: how soon a killed one is suspected by the first and dead to the last.
 struct DetectionBar {
     var count = 1_000
     var kills = 200
@@ -12,10 +11,6 @@ struct DetectionBar {
         let fleet = GossipFleet(count: count, seed: seed)
         fleet.run(forSeconds: 5)
         let what = "\(count) nodes, 1 % loss"
-        report(
-            BarResult(
-                "\(what): sent by an idle node", idleBytes(of: fleet, seconds: 360) / 1_000,
-                "kB/s", atMost: 3, "with IP and UDP headers and push/pull; 360 s"))
         var suspected: [Double] = []
         var known: [Double] = []
         var random = SplitMix64(seed: seed ^ 0xDEAD)
@@ -35,13 +30,6 @@ struct DetectionBar {
             BarResult(
                 "\(what): dead to all nodes, p99", known.quantile(0.99), "s", atMost: 4,
                 "p50 \(known.quantile(0.5).text(2)) s, worst \(known.quantile(1).text(2)) s"))
-    }
-
-    private func idleBytes(of fleet: GossipFleet, seconds: Double) -> Double {
-        let before = fleet.totals.datagramBytes + fleet.totals.streamBytes
-        fleet.run(forSeconds: seconds)
-        let bytes = fleet.totals.datagramBytes + fleet.totals.streamBytes - before
-        return Double(bytes) / seconds / Double(count)
     }
 
     /// Seconds from the kill to the first suspicion, and until every other node holds it for dead.

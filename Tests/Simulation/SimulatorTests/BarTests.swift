@@ -25,6 +25,25 @@ import Testing
         #expect(bars.filter { $0.remark.hasSuffix("; 0 steps") } == [bars[0]], "\(bars)")
     }
 
+    @Test func `thirty nodes form, grow, and serve again after the loss of a zone`() {
+        let report = ScaleBar(nodeCount: 30).measure()
+        for bar in report.bars() { #expect(bar.isMet, "\(bar.line)") }
+        // Without a death notice, the lost primaries keep their leases for a while.
+        #expect(report.zoneLoss.duration > 1_000_000_000, "\(report.lines)")
+        #expect(report.ordinary.messagesPerMinute > 0, "\(report.lines)")
+        #expect(report.leader.bytesPerSecond > report.ordinary.bytesPerSecond, "\(report.lines)")
+    }
+
+    @Test func `entries may grow with the nodes, and an idle node's traffic may double`() {
+        var base = ScaleReport(nodeCount: 100)
+        base.forming.entryCount = 40
+        base.ordinary = ScaleReport.Load(messagesPerMinute: 600, bytesPerSecond: 900)
+        var large = ScaleReport(nodeCount: 1_000)
+        #expect(large.bars(comparedWith: base).map(\.limit) == [10_000, 400, 1_200, 1_800])
+        large.failure = "no leader"
+        #expect(large.bars(comparedWith: base).map(\.isMet) == [false])
+    }
+
     @Test func `a bar is missed by what exceeds it`() {
         let bar = Bar(name: "b", measured: 451, limit: 450, unit: "ms", remark: "why")
         #expect(!bar.isMet)

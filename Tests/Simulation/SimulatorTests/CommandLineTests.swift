@@ -7,6 +7,7 @@ import Testing
         "frob", "run --seed 1", "run --scenario none --seed 1", "sweep --seeds many",
         "sweep --seeds=-1", "sweep --frob", "check --history /nonexistent",
         "run --scenario raft-1 --seed 1 --schedule /nonexistent", "replay --root /nonexistent",
+        "bars --nodes 100 3",
     ])
     func `a wrong command line ends with status 2 and a message`(line: String) throws {
         let (status, output) = try simulate(line)
