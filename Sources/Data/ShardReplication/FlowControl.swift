@@ -56,8 +56,14 @@ package struct FlowControl: Sendable {
 
     package init(backlogByteLimit: Int) { windowByteCount = UInt64(max(1, backlogByteLimit / 2)) }
 
+    /// Notes that the stream has stood at this offset until now. Otherwise the first write after a
+    /// rest of the links would seem as old as the rest.
+    package mutating func noteRest(at offset: UInt64, until now: Instant) {
+        clock.note(offset, at: now)
+    }
+
     /// Returns the current limits. Call this whenever a reader has sent more, and ten times a
-    /// second while there is a reader.
+    /// second while there is a reader that does not rest.
     ///
     /// - Parameters:
     ///   - end: The end of the stream.

@@ -185,6 +185,12 @@ package struct InSyncWatch: Sendable {
 
     // MARK: The links
 
+    /// Whether the log has the right set, and all its members had a link at the last update.
+    package var isSettled: Bool {
+        target == committed && awaited == committed && request == nil && !isInDoubt
+            && candidates.isEmpty && absent.isEmpty
+    }
+
     /// Recomputes the set to propose, and ``released``, from the progress of the replicas.
     ///
     /// - Parameters:

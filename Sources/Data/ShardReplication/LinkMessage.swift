@@ -54,8 +54,9 @@ package enum LinkMessage {
     case copy(UnsafeRawBufferPointer)
     /// The full copy has been sent completely.
     case complete
-    /// A heartbeat with the end of the primary's stream.
-    case alive(end: UInt64, wantsAnswer: Bool)
+    /// A heartbeat with the end of the primary's stream. `isResting` announces that the next one
+    /// comes after ``ReplicationSettings/restInterval``; 0.8.0 neither sends nor gets that.
+    case alive(end: UInt64, wantsAnswer: Bool, isResting: Bool = false)
     /// Asks for the digest of a slot at this position of the stream.
     case compare(HashSlot)
     /// Asks for a flush of the stream up to this position. A replica without a disk does not
@@ -158,10 +159,11 @@ extension [UInt8] {
         case .effects(let bytes): add(.effects, bytes)
         case .copy(let bytes): add(.copy, bytes)
         case .complete: add(.complete) { _ in }
-        case .alive(let end, let wantsAnswer):
+        case .alive(let end, let wantsAnswer, let isResting):
             add(.alive) {
                 $0.add(end)
                 $0.add(wantsAnswer ? 1 : 0 as UInt8)
+                if isResting { $0.add(1 as UInt8) }
             }
         case .compare(let slot): add(.compare) { $0.add(slot.rawValue) }
         case .flush: add(.flush) { _ in }
@@ -266,7 +268,9 @@ extension LinkMessage {
         case .copy: return .copy(body)
         case .complete: return .complete
         case .alive:
-            return .alive(end: try reader.next(), wantsAnswer: try reader.next(UInt8.self) != 0)
+            return .alive(
+                end: try reader.next(), wantsAnswer: try reader.next(UInt8.self) != 0,
+                isResting: reader.rest.first == 1)
         case .compare: return .compare(try reader.slot())
         case .flush: return .flush
         case .flushed: return .flushed(try reader.next())

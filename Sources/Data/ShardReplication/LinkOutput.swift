@@ -18,6 +18,8 @@ struct LinkOutput: Sendable {
     var isAsking = false
     /// Whether the next write ends with a heartbeat, which carries the end of the stream.
     var isHeartbeatDue = false
+    /// Whether the next write ends with a heartbeat that announces a rest.
+    var isRestDue = false
     private var inserts: [Insert] = []
 
     var hasInserts: Bool { !inserts.isEmpty }
@@ -64,8 +66,12 @@ struct LinkOutput: Sendable {
     ///
     /// - Parameter wantsAnswer: A client waits until the replica has what was just written.
     mutating func finish(_ output: inout [UInt8], end: UInt64, wantsAnswer: Bool) {
-        guard isAsking || wantsAnswer || isHeartbeatDue else { return }
-        output.add(.alive(end: end, wantsAnswer: isAsking || wantsAnswer))
+        guard isAsking || wantsAnswer || isHeartbeatDue || isRestDue else { return }
+        let isAwaited = isAsking || wantsAnswer
+        output.add(
+            .alive(
+                end: end, wantsAnswer: isAwaited || isRestDue, isResting: isRestDue && !isAwaited))
+        isRestDue = false
         isAsking = false
         isHeartbeatDue = false
     }

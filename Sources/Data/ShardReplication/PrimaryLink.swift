@@ -48,10 +48,12 @@ package struct PrimaryLink: Identifiable, Sendable {
     package private(set) var hasRoom = false
     /// How the replica keeps the writes that it acknowledges; nil until it has said so.
     package private(set) var persistence: PersistenceMode?
-    /// When bytes were last received. A stall of this node moves the time forward.
+    /// When bytes were last received. A stall or a rest of this node moves the time forward.
     package private(set) var heard: Instant
     /// The end offset of the replication stream when the replica last sent something.
     package private(set) var endWhenHeard: UInt64 = 0
+    /// Whether the replica has sent nothing since a rest was announced.
+    private(set) var owesAnswer = false
     private var input = LinkInput()
     /// Where the next part of the copy begins in its slot.
     private var cursor = SlotCursor()
@@ -73,6 +75,15 @@ package struct PrimaryLink: Identifiable, Sendable {
     /// The replica's process; nil until it has said who it is.
     package var member: InSyncMember? { replica.map { InSyncMember(node: $0.node, boot: $0.boot) } }
 
+    /// Whether the replica knows rests. 0.8.0 does not, and would take them for lag. It is also the
+    /// only release that does not report its persistence.
+    var canRest: Bool { persistence != nil }
+
+    mutating func beginRest() {
+        output.isRestDue = true
+        owesAnswer = true
+    }
+
     // MARK: What the replica says
 
     /// Processes bytes received from the replica.
@@ -83,6 +94,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         at now: Instant
     ) throws(LinkEnd) {
         heard = now
+        owesAnswer = false
         endWhenHeard = store.offset
         var input = input
         self.input = LinkInput()
@@ -91,7 +103,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         self.input = input
     }
 
-    /// Does not count the time of a stall of this primary as silence of the replica.
+    /// Does not count a stall or a rest of this primary as silence of the replica.
     mutating func excuse(_ stall: Duration, end: UInt64, at now: Instant) {
         heard = min(now, heard.advanced(by: stall))
         endWhenHeard = end

@@ -33,6 +33,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     var acceptsCopy = true
     /// Whether another thread sends the acknowledgements (``DelegatedAcknowledgements``).
     var isLent = false
+    /// Whether the last heartbeat has announced a rest, and no write has come since.
+    private(set) var isResting = false
     private var input = LinkInput()
     /// The received bytes of an incomplete command or transaction.
     private var unit: [UInt8] = []
@@ -124,6 +126,7 @@ package struct ReplicaLink: Identifiable, Sendable {
             self.histories = histories
             phase = .copying
         case (.effects(let bytes), .copying), (.effects(let bytes), .following):
+            isResting = false
             try unit.feed(bytes) { bytes throws(LinkEnd) in try store.apply(effects: bytes) }
             primaryOffset = max(primaryOffset, store.offset)
         case (.copy(let bytes), .copying):
@@ -136,8 +139,9 @@ package struct ReplicaLink: Identifiable, Sendable {
             store.endCopy(histories)
             phase = .following
             wantsAnswer = true
-        case (.alive(let end, let wantsAnswer), .copying),
-            (.alive(let end, let wantsAnswer), .following):
+        case (.alive(let end, let wantsAnswer, let isResting), .copying),
+            (.alive(let end, let wantsAnswer, let isResting), .following):
+            self.isResting = isResting
             noteEnd(end, store, at: now)
             self.wantsAnswer = self.wantsAnswer || wantsAnswer
         case (.compare(let slot), .following):

@@ -3,6 +3,12 @@ package struct ReplicationSettings: Sendable {
     /// How often both ends report their offsets. The reported lag is only this precise. Each
     /// heartbeat costs two packets for each link.
     package var heartbeatInterval = Duration.milliseconds(100)
+    /// The time between two heartbeats while the links rest. Lower: an idle node wakes more often.
+    /// Higher: a replica that has stopped in an idle shard is noticed later.
+    package var restInterval = Duration.milliseconds(500)
+    /// The links may rest after so long without a write. The write that ends a rest wakes the data
+    /// thread, so a busy shard must not rest between its writes.
+    package var idleTime = Duration.seconds(1)
     /// After so much silence, a link is closed and opened again. A replica that executes a
     /// huge unit is silent meanwhile, so this is far above the interval.
     package var silenceLimit = Duration.seconds(10)

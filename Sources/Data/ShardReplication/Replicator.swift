@@ -70,7 +70,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package private(set) var caughtUpAt: Instant?
     /// The last end of the primary's stream that is known.
     package private(set) var primaryOffset: UInt64 = 0
-    package private(set) var clock = OffsetClock()
+    package internal(set) var clock = OffsetClock()
     package private(set) var totals = ReplicationTotals()
     /// The last 16 links that have ended, the newest last.
     package private(set) var ended: [EndedLink] = []
@@ -93,7 +93,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     private var lastLink: LinkID = 0
     private var backoff = LinkBackoff()
     private var nextAttempt = Instant.zero
-    private var ticked = Instant.zero
+    var ticks = TickHistory()
     private struct Pause {
         /// The offset up to which the replica still accepts writes; 0 if the primary has named
         /// none.
@@ -131,6 +131,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
             hasPrimaryLostKeys = false
         }
         self.assignment = assignment
+        ticks.restOffset = nil
         store.boot = assignment.boot
         store.keyspaceKind = assignment.keyspace
         // Close the links first, so that they carry no writes that were made in the new role.
@@ -391,7 +392,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Time
 
-    /// Call this every ``ReplicationSettings/heartbeatInterval``, and write to the links then.
+    /// Call this when ``nextTick(after:)`` says so, and write to the links then.
     package func tick(at now: Instant) {
         excuseReplicas(at: now)
         clock.note(store.log.effectsEnd, at: now)
@@ -416,21 +417,6 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         verification?.loseSilent(at: now)
         continueDigests(at: now)
         connect(at: now)
-    }
-
-    /// Discounts a stall of this node, for example of its machine or over a huge value. The node
-    /// reads nothing during a stall, so that time counts neither as silence of its replicas nor as
-    /// their lag. Call this before checking either.
-    package func excuseReplicas(at now: Instant) {
-        let last = exchange(&ticked, with: now)
-        let stall = last.duration(to: now) - settings.heartbeatInterval
-        guard stall > settings.heartbeatInterval else { return }
-        clock.skip(stall)
-        // A replica that was silent before the stall may have stopped, so it is not excused.
-        for index in replicas.indices
-        where replicas[index].heard.advanced(by: settings.heartbeatInterval * 3) >= last {
-            replicas[index].excuse(stall, end: store.offset, at: now)
-        }
     }
 
     /// Asks all replicas how far they are, because a client waits for that.
@@ -464,6 +450,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
             precondition(
                 primary.phase != .following || store.histories != nil, "a part of a copy follows")
         }
+        checkRest()
         let nodes = replicas.compactMap { $0.replica?.node }
         precondition(Set(nodes).count == nodes.count, "a replica has two links")
         for link in replicas {

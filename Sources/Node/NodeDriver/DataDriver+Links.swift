@@ -87,6 +87,11 @@ extension DataDriver {
             }
             replicator.receive(rest, on: link.id, at: heard)
             admitReplicas(at: now)
+            // A resting replica needs no timer of its own while the heartbeats come.
+            if replicator.isPrimaryResting {
+                timers.postpone(.tick)
+                tick(at: now)
+            }
             return step(at: now, mayDeferCommit: replicator.assignment?.isPrimary == true)
         case .migration:
             // A new shard should write its first timestamp for point-in-time recovery while it is
@@ -160,8 +165,12 @@ extension DataDriver {
     /// Sends new writes on the replica connections that are lent to the I/O threads, and takes back
     /// those whose buffers are full. The driver asks to be woken after a quarter of the flow
     /// control window, so that it raises the write limit long before clients reach it.
+    ///
+    /// During a rest it asks to be woken by the next write. A write that has come before this
+    /// request is seen at the end of the step, when the timers are set.
     private func feedReplicas() {
-        for id in replicator.feed(wakingAfter: max(1, flow.replicas.windowByteCount / 4)) {
+        let byteCount = replicator.isResting ? 1 : max(1, flow.replicas.windowByteCount / 4)
+        for id in replicator.feed(wakingAfter: byteCount) {
             if Mutant.fullLinkNeverFed.isPlanted { lastFullLink = id }
             ports.takeBack(DataLink(.replication, id))
             // The connection may have accepted the remaining bytes by now. It then reports no
@@ -196,6 +205,7 @@ extension DataDriver {
     /// shards that exchange slots would wait for each other.
     func limitWriters(at now: Instant) {
         let end = store.offset
+        if let offset = replicator.restOffset { flow.replicas.noteRest(at: offset, until: now) }
         let replicas = flow.replicas.limits(
             for: member.readers, end: end, delayLimit: member.delayLimit, at: now)
         for id in mover.receivers.map(\.id) {

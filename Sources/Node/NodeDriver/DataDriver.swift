@@ -189,6 +189,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         _ assignment: MemberAssignment, after hold: EffectProgress.Hold?, at now: Instant
     ) {
         if let hold { replies.hold = hold }
+        // The new assignment may change the in-sync set, which the next tick must then check.
+        if replicator.isResting { replicator.excuseReplicas(at: now) }
         // The disk comes first, because the member releases the replies that were held for it.
         followDurability(of: assignment)
         guard member.follow(assignment, at: now) else { return ports.note(.statusChanged) }
@@ -215,10 +217,17 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Heartbeats are needed only while there are links, and an idle node should sleep.
     private var needsTicks: Bool { member.hasPeers }
 
-    private func tick(at now: Instant) {
+    /// Whether nothing but the links would need the ticks that a rest leaves out.
+    private var mayRest: Bool {
+        member.isSettled && waiters.isEmpty && !mover.isBusy && !keyMover.isBusy
+            && store.disk?.admission.refusesWrites != true
+    }
+
+    func tick(at now: Instant) {
         member.tick(at: now)
         updateInSync(at: now)
         handOverIfFull(at: now)
+        replicator.restIfIdle(isAllowed: mayRest, at: now)
         replies.effects.replication(isStalled: member.isStalled(at: now))
         replies.effects.primary(hasLostKeys: replicator.hasPrimaryLostKeys)
         ports.note(.statusChanged)
@@ -351,7 +360,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
         if let end = replicator.drainEnd, !store.areKeysBusy { timers.set(.drain, to: end) }
         if needsTicks {
-            timers.set(.tick, to: now.advanced(by: replicator.settings.heartbeatInterval))
+            let isRestOver = replicator.isResting && !(mayRest && replicator.areLinksIdle)
+            timers.set(.tick, to: isRestOver ? now : replicator.nextTick(after: now))
         }
         if marks.isOn, ledHistory != nil { timers.set(.mark, to: marks.deadline(at: now)) }
         guard mover.isBusy || keyMover.isBusy else { return }

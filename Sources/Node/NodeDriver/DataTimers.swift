@@ -41,6 +41,13 @@ struct DataTimers {
 
     mutating func cancel(_ name: Name) { deadlines[name.rawValue] = .distantFuture }
 
+    /// Cancels a timer that will be set to a later deadline. Unlike after ``cancel(_:)``, the real
+    /// timer is set anew, and does not wake the thread at the old deadline.
+    mutating func postpone(_ name: Name) {
+        cancel(name)
+        armed = .distantFuture
+    }
+
     /// Removes and returns the timers that are due. Call it when the real timer has fired.
     mutating func takeDue(at now: Instant) -> [Name] {
         armed = .distantFuture

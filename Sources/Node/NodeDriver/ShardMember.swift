@@ -57,7 +57,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         self.release = release
     }
 
-    /// Call this every ``ReplicationSettings/heartbeatInterval`` while the member has peers.
+    /// Call this at each tick of the replicator while the member has peers.
     package func tick(at now: Instant) {
         stalls.tick(at: now)
         replicator.tick(at: now)
@@ -276,6 +276,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
+    /// Whether this primary has nothing to propose for as long as its replicas keep up.
+    var isSettled: Bool { inSync.isSettled && !hasUnlistedReplicas && !confirmation.isPending }
+
     // MARK: Progress of a replica
 
     /// A replica that needs more full syncs than this to get in sync counts as stalled.
@@ -292,7 +295,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         guard replicator.assignment?.isPrimary == false, !replicator.isPaused, !store.areKeysBusy
         else { return false }
         guard let link = replicator.primary, link.phase != .asking else { return true }
-        let silenceLimit = replicator.settings.heartbeatInterval * Self.missedHeartbeatLimit
+        let silenceLimit =
+            replicator.settings.heartbeatInterval * Self.missedHeartbeatLimit
+            + (replicator.isPrimaryResting ? replicator.restDelay : .zero)
         return link.heard.duration(to: now) > silenceLimit
             || !isListed && store.copyCount - formerCopyCount > Self.copyCountLimit
     }

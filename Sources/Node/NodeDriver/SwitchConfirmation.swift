@@ -21,6 +21,8 @@ struct SwitchConfirmation {
 
     private var pending: Pending?
 
+    var isPending: Bool { pending != nil }
+
     /// Takes the switch that the log waits for.
     ///
     /// - Parameter end: The end of the stream. It must be read after replies have begun to wait for
