@@ -22,6 +22,10 @@ package protocol ControlPlane: Sendable {
     /// Returns when the time has passed on that clock, or the task is cancelled.
     func sleep(for duration: Duration) async
 
+    /// The pause of a periodic task. It may end up to a second early, so that the node can wake
+    /// once for all such tasks.
+    func sleep(upTo duration: Duration) async
+
     /// Milliseconds since 1970, to date jobs.
     func wallMilliseconds() -> Int64
 
@@ -36,6 +40,8 @@ extension ControlPlane {
     }
 
     package func sleep(for duration: Duration) async { try? await Task.sleep(for: duration) }
+
+    package func sleep(upTo duration: Duration) async { await sleep(for: duration) }
 }
 
 /// The type and the size of a key's value.

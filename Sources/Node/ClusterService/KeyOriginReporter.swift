@@ -35,7 +35,7 @@ package struct KeyOriginReporter: Sendable {
                     _ = try? await service.commit(.automate(.reportKeys(report)))
                 }
             }
-            await service.control.sleep(for: Self.interval)
+            await service.control.sleep(upTo: Self.interval)
         }
     }
 

@@ -16,7 +16,7 @@ package struct UploadStarter: Sendable {
             for job in service.view.state.jobs where job.importRequest?.upload != nil {
                 service.begin(job, ImportCredentials())
             }
-            try? await Task.sleep(for: .milliseconds(500))
+            await service.control.sleep(upTo: .seconds(1))
         }
     }
 }

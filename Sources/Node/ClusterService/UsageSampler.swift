@@ -10,7 +10,7 @@ package struct UsageSampler: Sendable {
     package func run() async {
         while !Task.isCancelled {
             await sample()
-            await service.control.sleep(for: UsageSample.interval)
+            await service.control.sleep(upTo: UsageSample.interval)
         }
     }
 

@@ -5,6 +5,7 @@ import APIDocuments
 package import ClusterService
 import EmberCluster
 package import HTTPServer
+import HostSystem
 internal import Synchronization
 
 /// The REST API of one node: its routes, its listener, its counters.
@@ -117,7 +118,7 @@ package final class ControlAPI: Sendable {
             var report: NodeReport?
             repeat {
                 report = await FindingTracker(service, release: release).track(after: report)
-            } while (try? await Task.sleep(for: .seconds(1))) != nil
+            } while (try? await Ticker.shared.sleep(upTo: .seconds(1))) != nil
         }
         tracker.withLock { $0 = task }
     }

@@ -42,6 +42,8 @@ final class ControlLoop: BusReceiver {
     private let messages: MessageLoop
     private let witness: Witness?
     private var isWitnessLost = false
+    private var nextHostCheck = Instant.zero
+    private let probeAnswers = ProbeAnswers()
     private var dispatcher = AssignmentDispatcher()
 
     init(
@@ -92,9 +94,19 @@ final class ControlLoop: BusReceiver {
         published.close()
     }
 
+    /// Runs once a second, with a tick that wakes the thread anyway.
+    private func checkHost(at now: Instant) {
+        guard isRunning, now >= nextHostCheck else { return }
+        nextHostCheck = Ticker.shared.tick(after: now)
+        // Other processes use the volume too, and an operator may free space. So the check also
+        // runs when this node writes nothing.
+        writer?.checkSpace()
+        watchWitness()
+    }
+
     /// Replaces a witness that somebody has ended.
-    func watchWitness() {
-        guard let witness, isRunning else { return }
+    private func watchWitness() {
+        guard let witness else { return }
         let wasLost = isWitnessLost
         isWitnessLost = witness.isLost
         if isWitnessLost != wasLost {
@@ -120,9 +132,12 @@ final class ControlLoop: BusReceiver {
 
     // MARK: Inputs
 
-    var cluster: ClusterID { engine.identity.cluster }
+    var cluster: ClusterID { read { $0.identity.cluster } }
 
-    var level: Int { engine.settings.highestLevel.number }
+    var level: Int { read { $0.settings.highestLevel.number } }
+
+    /// A plain read of a property would first copy the whole engine.
+    private func read<Value>(_ body: (inout ClusterEngine) -> Value) -> Value { body(&engine) }
 
     func greeted(by peer: PeerIdentity) {
         if peer.cluster == cluster { bus.heard(from: peer.address) }
@@ -159,7 +174,7 @@ final class ControlLoop: BusReceiver {
     /// Returns the plan of a stream to a node; nil while its address is not known.
     func planDataStream(_ kind: FrameKind, to node: NodeID) -> OutboundDataStream? {
         guard isRunning, let address = published.view.state.nodes[node]?.address else { return nil }
-        return bus.planDataStream(kind, to: address, as: engine.peerIdentity)
+        return bus.planDataStream(kind, to: address, as: read { $0.peerIdentity })
     }
 
     func refused(_ error: any Error, from address: String) {
@@ -278,7 +293,9 @@ final class ControlLoop: BusReceiver {
     }
 
     private func tick() {
+        checkHost(at: NodeClock.now())
         clearSecretFailure(at: NodeClock.now())
+        probeAnswers.take { engine.threadAnswered($0) }
         engine.processor(hasRunFor: NodeClock.processTime())
         engine.sampleThreads(at: NodeClock.now(), published.serving.threads.sample)
         input { engine, now in engine.tick(at: now, wallClock: NodeClock.wallMilliseconds()) }
@@ -323,6 +340,7 @@ final class ControlLoop: BusReceiver {
         precondition(isTurnScheduled, "nobody has asked for this turn")
         isTurnScheduled = false
         guard isRunning else { return }
+        probeAnswers.take { engine.threadAnswered($0) }
         let version = topologyInUse
         let offset = streamOffset
         engine.keysAreWritten(
@@ -371,7 +389,7 @@ extension ControlLoop: NodePorts {
     func publish(_ view: ClusterView) {
         protectBus(for: view.state)
         dispatcher.publish(view, through: self)
-        if let witness { bus.setNotice(engine.deathNotice, in: cluster, with: witness) }
+        if let witness { bus.setNotice(read { $0.deathNotice }, in: cluster, with: witness) }
     }
 
     func quiesce(_ request: QuiesceRequest, as id: DataPauseID) {
@@ -398,11 +416,8 @@ extension ControlLoop: NodePorts {
     }
 
     func probe(_ thread: WatchedThread) {
-        let bound = NIOLoopBound(self, eventLoop: loop)
-        let threadAnswered: @Sendable () -> Void = {
-            bound.eventLoop.execute { bound.value.engine.threadAnswered(thread) }
-        }
-        let answer = published.serving.scripts.slow.sharing(threadAnswered, of: thread)
+        let answer = published.serving.scripts.slow.sharing(
+            { [probeAnswers] in probeAnswers.add(thread) }, of: thread)
         switch thread {
         case .io: published.readers.whenAllHaveRefreshed(answer)
         case .data: data.probe(answer)
@@ -436,9 +451,9 @@ extension ControlLoop: NodePorts {
         guard timer?.at != deadline else { return }
         timer?.task.cancel()
         let delay = max(0, NodeClock.now().duration(to: deadline).wholeNanoseconds)
-        // This fails only when the loop has ended.
+        // The checks of the host need a tick each second. This fails only when the loop has ended.
         let task = try? loop.assumeIsolated().scheduleCallback(
-            in: .nanoseconds(min(delay, 60_000_000_000)), handler: self)
+            in: .nanoseconds(min(delay, 1_000_000_000)), handler: self)
         timer = task.map { ($0, deadline) }
     }
 }

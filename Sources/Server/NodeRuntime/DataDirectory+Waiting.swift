@@ -2,6 +2,7 @@
 // its removal.
 
 import Glibc
+import HostSystem
 package import ClusterService
 package import Logging
 import NIOPosix
@@ -50,9 +51,13 @@ extension DataDirectory {
                 .dataDirectory, isWell: true,
                 "the data directory is at its configured path"))
         // The check may block on a faulty file system, so it runs on a thread for blocking work.
-        while try await NIOThreadPool.singleton.runIfActive({ self.isInPlace }) {
-            try await NIOThreadPool.singleton.runIfActive(checkFiles)
-            try await Task.sleep(for: interval)
+        let check: @Sendable () -> Bool = {
+            guard self.isInPlace else { return false }
+            checkFiles()
+            return true
+        }
+        while try await NIOThreadPool.singleton.runIfActive(check) {
+            try await Ticker.shared.sleep(upTo: interval)
         }
         published.report(
             HostCondition(

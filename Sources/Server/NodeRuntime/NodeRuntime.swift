@@ -237,12 +237,6 @@ package final class NodeRuntime: ControlPlane {
             },
             done: { tasks in loop.execute { control.value.finished(tasks) } })
         running.withLock { $0 = Running(control: control, writer: writer) }
-        // Other processes use the volume too, and an operator may free space. So the check also
-        // runs when this node writes nothing.
-        loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in
-            writer.checkSpace()
-            control.value.watchWitness()
-        }
         loop.execute { control.value.start(writer: writer) }
     }
 
@@ -290,6 +284,10 @@ package final class NodeRuntime: ControlPlane {
     }
 
     package func now() -> Instant { NodeClock.now() }
+
+    package func sleep(upTo duration: Duration) async {
+        try? await Ticker.shared.sleep(upTo: duration)
+    }
 
     package func wallMilliseconds() -> Int64 { NodeClock.wallMilliseconds() }
 

@@ -35,7 +35,7 @@ final class ArchiveWatch: Sendable {
             "archive configured",
             metadata: ["location": "\(service.archive?.url ?? "")", "key_ids": keyIDs])
         while true {
-            try await Task.sleep(for: .seconds(1))
+            try await Ticker.shared.sleep(upTo: .seconds(1))
             reloadKeys(isRequested: false)
             report(service.view.state.archive.trouble, at: service.now())
             report(service.view.state.archive.summary)

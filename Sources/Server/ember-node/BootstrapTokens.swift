@@ -51,7 +51,7 @@ struct BootstrapTokens {
     func watch() async throws {
         var tokens = self
         while true {
-            try await Task.sleep(for: .seconds(1))
+            try await Ticker.shared.sleep(upTo: .seconds(1))
             tokens.refresh()
         }
     }

@@ -2,6 +2,7 @@
 
 import ClusterService
 import HTTPAdapter
+import HostSystem
 import Logging
 import Synchronization
 import TransportSecurity
@@ -41,7 +42,7 @@ final class CertificateWatch: Sendable {
     func run(reloadingEvery interval: Duration) async throws {
         var lastReload = ContinuousClock.now
         while true {
-            try await Task.sleep(for: Self.checkInterval)
+            try await Ticker.shared.sleep(upTo: Self.checkInterval)
             let isDue = interval != .zero && lastReload.duration(to: .now) >= interval
             if isDue || context.status.renewalValidFrom ?? .max <= TLSContext.now {
                 lastReload = .now

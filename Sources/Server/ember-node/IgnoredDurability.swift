@@ -1,6 +1,7 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import HostSystem
 import Logging
 
 /// Warns if this node has not formed a cluster yet, and would form it with another durability than
@@ -35,7 +36,7 @@ func warnOfJoinedAsyncCluster(
     var view = service.view
     // A node that has just joined has the cluster's settings only when its log names it.
     while view.state.nodes.count <= 1 || view.state.nodes[view.selfID] == nil {
-        guard (try? await Task.sleep(for: .seconds(2))) != nil else { return }
+        guard (try? await Ticker.shared.sleep(upTo: .seconds(2))) != nil else { return }
         view = service.view
     }
     guard view.state.id != first, view.state.settings.durability == .async else { return }

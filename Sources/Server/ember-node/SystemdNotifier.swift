@@ -22,7 +22,8 @@ struct SystemdNotifier {
         var notifier = SystemdNotifier { socket.send($0) }
         while !Task.isCancelled {
             notifier.report(isLoading: service.published.isLoading, status: status(of: service))
-            try? await Task.sleep(for: notifier.hasStarted ? .seconds(1) : .milliseconds(50))
+            try? await Ticker.shared.sleep(
+                upTo: notifier.hasStarted ? .seconds(1) : .milliseconds(50))
         }
         socket.send([.stopping, .status("stopping")])
     }

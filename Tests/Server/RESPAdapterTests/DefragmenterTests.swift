@@ -19,6 +19,17 @@ import Testing
         #expect(isStarted == starts)
     }
 
+    @Test func `a large process is checked once a second while its memory stands still`() {
+        var policy = DefragmentationPolicy()
+        var usage = usage(allocated: 1_000, fragmented: 0)
+        usage.resident = usage.active
+        let pauses = (0...10).map { _ in policy.pause(afterCheckOf: usage) }
+        #expect(pauses == Array(repeating: .milliseconds(100), count: 10) + [.seconds(1)])
+        usage.dirty = 2 << 20
+        let pause = policy.pause(afterCheckOf: usage)
+        #expect(pause == .milliseconds(100))
+    }
+
     @Test func `a pass that moves nothing is repeated only when more is fragmented`() {
         var policy = DefragmentationPolicy()
         _ = policy.startsPass(usage(allocated: 100, fragmented: 40))

@@ -29,8 +29,7 @@ struct LatencyWatch {
         var watch = LatencyWatch(server)
         repeat {
             watch.check(at: NodeClock.now())
-        } while (try? await Task.sleep(for: interval))
-            != nil
+        } while (try? await Ticker.shared.sleep(upTo: interval)) != nil
     }
 
     mutating func check(at now: Instant) {

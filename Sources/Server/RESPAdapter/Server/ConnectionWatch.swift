@@ -89,7 +89,7 @@ extension ServerContext {
             case .recovered: logger.notice("the node accepts new clients again", metadata: fields)
             case nil: break
             }
-        } while (try? await Task.sleep(for: Self.watchInterval)) != nil
+        } while (try? await Ticker.shared.sleep(upTo: Self.watchInterval)) != nil
     }
 
     /// An operator may change the limit of the running process with `prlimit`.

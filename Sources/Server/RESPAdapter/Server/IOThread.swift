@@ -254,7 +254,9 @@ final class IOThread: @unchecked Sendable {
 
     /// Makes this thread remove expired keys from now on, until its loop ends.
     func expireKeys(after delay: Duration = ActiveExpiry.interval) {
-        let cycle = eventLoop.scheduleTask(in: .nanoseconds(delay.wholeNanoseconds)) { [self] in
+        let isIdle = delay == ActiveExpiry.idleInterval
+        let pause = isIdle ? Ticker.shared.timeToNextTick : delay
+        let cycle = eventLoop.scheduleTask(in: .nanoseconds(pause.wholeNanoseconds)) { [self] in
             idleExpiry = nil
             refresh()
             let gate = self.gate
@@ -271,7 +273,7 @@ final class IOThread: @unchecked Sendable {
             evictSoon()
             expireKeys(after: delay)
         }
-        if delay == ActiveExpiry.idleInterval { idleExpiry = cycle }
+        if isIdle { idleExpiry = cycle }
     }
 
     /// Makes this thread evict keys between its clients' turns, until the store is at its limit.

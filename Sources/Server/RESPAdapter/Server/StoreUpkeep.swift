@@ -14,8 +14,6 @@ import NIOCore
 final class StoreUpkeep: @unchecked Sendable {
     /// Interval of the steps: ten per second, as in Redis.
     private static let interval = TimeAmount.milliseconds(100)
-    /// Interval while there is nothing to remove, so that an idle node uses almost no CPU time.
-    private static let idleInterval = TimeAmount.seconds(1)
 
     private let server: ServerContext
     private let loop: any EventLoop
@@ -43,8 +41,10 @@ final class StoreUpkeep: @unchecked Sendable {
     }
 
     private func schedule() {
+        // With nothing to remove, a step follows each second, together with the idle expiry cycle.
         let isIdle = !server.keyspace.hasOutdated()
-        next = loop.scheduleTask(in: isIdle ? Self.idleInterval : Self.interval) {
+        let delay = isIdle ? TimeAmount(Ticker.shared.timeToNextTick) : Self.interval
+        next = loop.scheduleTask(in: delay) {
             self.followTopology()
             self.dropOutdated()
             self.watchMemory()

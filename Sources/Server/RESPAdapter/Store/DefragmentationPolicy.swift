@@ -7,6 +7,8 @@ struct DefragmentationPolicy {
     private var fragmentedAtStart = 0
     /// The largest request or reply of the last second.
     private var transfer = (byteCount: 0, until: Instant.zero)
+    /// The usage after its last change of a mebibyte, and the checks since then.
+    private var steady = (usage: AllocatorUsage(), count: 0)
 
     /// Whether enough is fragmented for a pass: a twentieth of the memory, and at least 8 MiB.
     mutating func startsPass(_ usage: AllocatorUsage) -> Bool {
@@ -46,6 +48,15 @@ struct DefragmentationPolicy {
     /// The time between two checks. A small process cannot waste much, and should be idle.
     static func checkInterval(_ usage: AllocatorUsage) -> Duration {
         usage.resident < 64 << 20 ? .seconds(1) : .milliseconds(100)
+    }
+
+    /// The pause after a check that has started no pass. A large process is idle too once its
+    /// memory has stood still for ten checks.
+    mutating func pause(afterCheckOf usage: AllocatorUsage) -> Duration {
+        let change =
+            abs(usage.allocated - steady.usage.allocated) + abs(usage.dirty - steady.usage.dirty)
+        if change > 1 << 20 || hasRecentTransfer { steady = (usage, 0) } else { steady.count += 1 }
+        return steady.count >= 10 ? .seconds(1) : Self.checkInterval(usage)
     }
 
     private static func tolerance(_ usage: AllocatorUsage) -> Int {

@@ -67,7 +67,7 @@ final class Defragmenter: Sendable {
                 let movedByteCount = runPass(&policy, usage)
                 policy.finishPass(movedByteCount: movedByteCount, .current)
             } else {
-                Self.sleep(for: DefragmentationPolicy.checkInterval(usage))
+                Self.sleep(for: policy.pause(afterCheckOf: usage))
             }
         }
     }
