@@ -69,6 +69,7 @@ final class ControlLoop: BusReceiver {
 
     func start(writer: LogWriter) {
         precondition(!isRunning, "the control loop runs already")
+        nameThread("ember-control")
         self.writer = writer
         isRunning = true
         // The leader may wait until the I/O threads use a new topology, so that starts a turn.

@@ -246,6 +246,7 @@ final class IOThread: @unchecked Sendable {
         let loop = eventLoop
         server.serving.threads.add(name, reading: meter.read) { loop.execute($0) }
         eventLoop.execute {
+            nameThread("ember-io")
             self.meter.attach()
             self.gate.report(as: reader)
             self.acknowledgeRound()
