@@ -17,8 +17,8 @@ from Tests.System.Support.tools import Failure, on_termination
 
 NAMES = """aging archive backups breadth cache connections control costs cutovers datatypes durable
     endurance failovers fairness impairments imports instructions key-reads large-database
-    large-values measurements memory messages moves ports readers reads replication simulated
-    slowness stalls""".split()
+    large-values measurements memory messages moves ports readers reads replication scale
+    simulated slowness stalls""".split()
 
 
 def positive(text):

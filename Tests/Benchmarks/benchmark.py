@@ -14,7 +14,7 @@ from Tests.System.Support.tools import name_of, programs_in, redis_server, repor
 NODE = "ember-node"
 # The options that take a number, with `--small`.
 SMALL = {"rounds": 1, "kills": 2, "seconds": 5, "nodes": 6, "keys": 1_000_000, "segments": 100,
-         "warm_up": 5}
+         "warm_up": 5, "smaller": 9, "larger": 12}
 
 
 def load(name):

@@ -3,7 +3,6 @@
   commits   a topology change through three nodes: how long one takes beside this disk's fdatasync
             and beside processes that only forward and flush, and how many a second many clients
             get, beside etcd's writes; a round takes a minute
-  fleet     thirty nodes: how soon they are one cluster, and what each costs that does nothing
   leader    the Raft leader killed fifty times while data is written to the other nodes
   rolling   every node of five restarted in turn, three times, while data is written to the others
   history   slots changed and read while nodes are killed and stopped: whether what the clients saw
@@ -23,7 +22,7 @@ import time
 
 import redis
 
-from Tests.Benchmarks.benchmark import Benchmark, cpu_percents, turns
+from Tests.Benchmarks.benchmark import Benchmark, turns
 from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.processes import (
     HOST, REFUSALS, Process, Repeater, entered, free_ports, wait_until)
@@ -33,8 +32,6 @@ from Tests.System.Support.tools import Failure, attempt, product, report, run
 COMMIT_TO_FLUSH_MAX = 2.0
 COMMITS_PER_SECOND_MIN = 10_000
 COMMITS = 500
-FLEET_SECONDS_MAX = 15
-IDLE_CPU_PERCENT_MAX = 1.0
 HISTORY_CLIENTS, HISTORY_SLOTS = 8, 16
 # Longer than the node itself waits for the outcome of a change.
 HISTORY_TIMEOUT = 7
@@ -114,29 +111,6 @@ def measure_commits(options, table):
             theirs.append(etcd_writes_per_second())
     table.least("changes a second, 500 clients", ours, "", COMMITS_PER_SECOND_MIN)
     table.compare("  beside three members of etcd", ours, theirs, True, 1)
-
-
-# --- thirty nodes -------------------------------------------------------------------------------
-
-
-def measure_fleet(options, table):
-    def sees_all(node):
-        info = node.info(command="CLUSTER INFO")
-        return (info["cluster_state"], info["cluster_known_nodes"]) == ("ok", count)
-
-    count = options.size(30, 5)
-    product("ember-node")  # A build must not count.
-    start = time.monotonic()
-    with Cluster(count, is_formed=False) as cluster:
-        cluster.bootstrap()
-        for node in cluster.nodes:
-            wait_until(lambda: sees_all(node), f"{node.address} sees a whole cluster", 60)
-        table.limit(f"{count} nodes: from exec to a cluster that every node sees whole",
-                    time.monotonic() - start, " s", FLEET_SECONDS_MAX)
-        time.sleep(options.size(15, 0))  # Voters are chosen, and standbys caught up.
-        loads = cpu_percents(cluster.nodes, options.size(30, 1))
-    table.limit(f"an idle node of {count}: CPU, least, median, most",
-                [min(loads), statistics.median(loads), max(loads)], " %", IDLE_CPU_PERCENT_MAX)
 
 
 # --- nodes that go and come back ----------------------------------------------------------------
@@ -291,5 +265,5 @@ def measure_history(options, table):
 
 
 BENCHMARK = Benchmark(
-    {"commits": measure_commits, "fleet": measure_fleet, "leader": measure_leader,
-     "rolling": measure_rolling, "history": measure_history}, rounds=1)
+    {"commits": measure_commits, "leader": measure_leader, "rolling": measure_rolling,
+     "history": measure_history}, rounds=1)

@@ -1,6 +1,7 @@
 """The one way to start a cluster of nodes, and the same for peers."""
 
 import contextlib
+import re
 import shutil
 import signal
 
@@ -8,7 +9,7 @@ from Tests.System.Support.network import Host, network
 from Tests.System.Support.processes import REFUSALS, end, free_ports, wait_until
 from Tests.System.Support.resp import SLOTS
 from Tests.System.Support.servers import Node, Peer
-from Tests.System.Support.tools import Failure, run
+from Tests.System.Support.tools import Failure, command, run
 
 SHARDS = 3
 
@@ -122,7 +123,7 @@ class Cluster(Group):
         """Host and port of each node's Sentinel, as redis-py's `Sentinel` takes them."""
         return [node.sentinel for node in self.nodes]
 
-    def bootstrap(self):
+    def bootstrap(self, seconds=60):
         manifest = {"addresses": [node.address for node in self.nodes],
                     "replicas_per_shard": self.replicas_per_shard}
         if self.keyspace != "slots":
@@ -131,7 +132,7 @@ class Cluster(Group):
             manifest["durability"] = "async"
         if not self.has_spec:
             manifest["write_spec"] = False
-        self.operate("/v1/cluster/bootstrap", manifest)
+        self.operate("/v1/cluster/bootstrap", manifest, seconds)
 
     def add_blank(self, count):
         """Starts more nodes, which are no members yet."""
@@ -256,24 +257,34 @@ class Cluster(Group):
 
 class PeerCluster(Group):
     """A cluster of peers whose replicas follow. `settings` are those of each `Peer`, and
-    `has_hosts` is as for a `Cluster`."""
+    `has_hosts` and `is_formed` are as for a `Cluster`."""
 
-    def __init__(self, shards=SHARDS, replicas=0, *, ports=None, has_hosts=False, **settings):
+    def __init__(self, shards=SHARDS, replicas=0, *, ports=None, has_hosts=False, is_formed=True,
+                 **settings):
         self.ports = ports or free_ports(shards * (replicas + 1))
         self.shards = shards
         self.has_hosts = has_hosts
+        self.is_formed = is_formed
         self.settings = settings
 
     def launch(self):
         hosts = self.stack.enter_context(network()) if self.has_hosts else None
         self.start_all([Peer(port=port, host=hosts and hosts.add_host(), **self.settings)
                         for port in self.ports])
-        run("redis-cli", "--cluster", "create", *(node.address for node in self.nodes),
-            "--cluster-replicas", len(self.ports) // self.shards - 1, "--cluster-yes")
-        self.await_health()
+        if self.is_formed:
+            self.bootstrap()
+            self.await_health()
 
-    def await_health(self):
+    def bootstrap(self, seconds=120):
+        """With the peer's own CLI, if that is beside it."""
+        path, count = re.subn("-server$", "-cli", str(self.nodes[0].program))
+        cli = path if count and shutil.which(path) else "redis-cli"
+        run("timeout", seconds, *command([cli]), "--cluster", "create",
+            *(node.address for node in self.nodes),
+            "--cluster-replicas", len(self.ports) // self.shards - 1, "--cluster-yes")
+
+    def await_health(self, seconds=60):
         wait_until(
             lambda: all(node.serves() for node in self.nodes)
             and sum(node.is_linked() for node in self.nodes) == len(self.nodes) - self.shards,
-            "peers with their replicas", 60)
+            "peers with their replicas", seconds)

@@ -190,10 +190,9 @@ class Process:
         """Processor time since the start."""
         pids = [self.child.pid]
         for path in self.proc.glob("task/*/children") if with_children else ():
-            pids += path.read_text().split()
-        rows = (pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2] for pid in pids)
-        ticks = sum(int(field) for row in rows for field in row.split()[11:13])
-        return ticks / os.sysconf("SC_CLK_TCK")
+            pids += map(int, path.read_text().split())
+        # The id of `clock_getcpuclockid`, which Python lacks. /proc counts only ticks of 10 ms.
+        return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
     def resident_mb(self, field="VmRSS"):
         """In units of 1,000,000 bytes."""
