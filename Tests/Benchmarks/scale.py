@@ -174,7 +174,7 @@ def freeze_zone(cluster, least_seconds):
         start = time.time()
         with paused_together(zone):
             counts = [ledger.count for ledger in ledgers]
-            outage = max(wait_until(first_writes, "all shards take writes", 90, interval=0.5)) - start
+            times = wait_until(first_writes, "all shards take writes", 90, interval=0.5)
             time.sleep(max(0, start + least_seconds - time.time()))
         thaw = time.monotonic()
         cluster.await_health(TIMEOUT)
@@ -182,7 +182,7 @@ def freeze_zone(cluster, least_seconds):
         for ledger in ledgers:
             ledger.await_writes(1, TIMEOUT)
     audits = [ledger.audit(cluster) for ledger in ledgers]
-    return Outage(outage, max(ledger.longest_wait for ledger in ledgers), recovery,
+    return Outage(max(times) - start, max(ledger.longest_wait for ledger in ledgers), recovery,
                   sum(len(ledger.kept) for ledger in ledgers),
                   sum(len(lost) + doubled for lost, doubled in audits))
 
