@@ -1,7 +1,10 @@
-"""Whether the reads of viewers delay the changes of an operator.
+"""Whether the reads of viewers delay the probes, or the changes of an operator.
 
 Fifty viewers send one read to a node without a pause, while an operator changes a setting at the
 same node. With `{}` in a path, each request has another number there, so that no two are equal.
+
+The part `ranges` gives each slot another owner than its neighbours. It measures the processor time
+of large replies, and then the probes and a change beside four readers of the topology.
 """
 
 import functools
@@ -14,11 +17,24 @@ import time
 from Tests.Benchmarks.benchmark import Benchmark
 from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.processes import Process, wait_until
+from Tests.System.Support.resp import SLOTS
 from Tests.System.Support.servers import with_token
 from Tests.System.Support.tools import Failure, report
 from Tests.System.Support.workloads import fill_slots
 
 CHANGE_MS_MAX = 1_000
+PROBE_MS_MAX = 100
+# A linearizable read is rendered for each request.
+TOPOLOGY = "/v1/topology?consistency=linearizable"
+# The bar of each path with 16,384 ranges, in milliseconds of processor time.
+LARGE_READS = {
+    TOPOLOGY: 50,
+    "/v1/shards?consistency=linearizable": None,
+    "/v1/slots?consistency=linearizable&page_size=1000": None,
+    "/v1/cluster?consistency=linearizable": None,
+    "/v1/cluster/findings": None,
+    "/metrics": None,
+}
 # They get 100 keys each.
 FILLED_SLOTS = 400
 READS = {
@@ -94,5 +110,55 @@ def measure(name, options, table):
     table.zero("  reads that failed", errors)
 
 
-BENCHMARK = Benchmark({name: functools.partial(measure, name) for name in READS},
-                      viewers=50, seconds=10)
+def fragment(cluster):
+    """Joins the blank nodes, and deals the slots out to them one by one."""
+    for node in cluster.nodes[1:]:
+        cluster.join(node)
+    count = len(cluster.nodes)
+    cluster.call("PUT", "/v1/slots/assignments", {"assignments": [
+        {"shard_id": node.shard_id, "slots": list(map(str, range(first, SLOTS, count)))}
+        for first, node in enumerate(cluster.nodes)]})
+    cluster.await_health()
+
+
+def processor_milliseconds(node, path, count):
+    """Of the whole process, for one of so many requests."""
+    before = node.cpu_seconds()
+    for _ in range(count):
+        node.read(path)
+    return (node.cpu_seconds() - before) * 1e3 / count
+
+
+def probe_milliseconds(node, path, seconds):
+    """The time of each request, on a new connection."""
+    times, end = [], time.monotonic() + seconds
+    while (start := time.monotonic()) < end:
+        node.read(path)
+        times.append((time.monotonic() - start) * 1e3)
+        time.sleep(0.01)
+    return times
+
+
+def measure_ranges(options, table):
+    with Cluster(is_formed=False, **with_token()) as cluster:
+        fragment(cluster)
+        node = cluster.nodes[0]
+        for path, bar in LARGE_READS.items():
+            table.limit(f"{SLOTS:,} ranges, GET {path}: processor time",
+                        processor_milliseconds(node, path, options.size(40, 10)), " ms", bar)
+        with start_viewers(node, TOPOLOGY, node.token, 4) as viewers:
+            wait_until(lambda: node.metric("ember_http_requests_suspended") > 0,
+                       "the readers have begun", 60, viewers)
+            probes = {path: probe_milliseconds(node, path, options.seconds / 4)
+                      for path in ("/livez", "/readyz", "/role/primary")}
+            changes = change_milliseconds(node, node.token, options.seconds / 4)
+            rate, errors = stop_viewers(viewers)
+    for path, times in probes.items():
+        table.limit(f"4 readers of that topology: slowest {path}", max(times), " ms", PROBE_MS_MAX)
+    table.limit("  slowest change", max(changes), " ms", CHANGE_MS_MAX)
+    table.least("  reads", [rate], "/s", None)
+    table.zero("  reads that failed", errors)
+
+
+BENCHMARK = Benchmark({name: functools.partial(measure, name) for name in READS}
+                      | {"ranges": measure_ranges}, viewers=50, seconds=10)

@@ -50,14 +50,19 @@ package enum PrimaryAnswer: Hashable, Sendable {
 
     /// Adds the answer of another primary. An answer to a different question is ignored.
     package mutating func merge(_ other: PrimaryAnswer) {
+        // A large answer is first cleared, so that it grows in place and is not copied.
         switch (self, other) {
         case (.weights(var weights), .weights(let more)):
+            self = .moves([])
             weights.merge(more)
             self = .weights(weights)
         case (.moves(let moves), .moves(let more)): self = .moves(moves + more)
         case (.drain, .drain): self = other
         case (.rooms(let rooms), .rooms(let more)): self = .rooms(rooms + more)
-        case (.statistics(let slots), .statistics(let more)): self = .statistics(slots + more)
+        case (.statistics(var slots), .statistics(let more)):
+            self = .moves([])
+            slots += more
+            self = .statistics(slots)
         case (.preview(var preview), .preview(let more)):
             preview.merge(more)
             self = .preview(preview)

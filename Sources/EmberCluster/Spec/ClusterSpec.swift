@@ -189,6 +189,18 @@ extension ClusterState {
         return shard.primary == id && shard.replicas.isEmpty && !holdsKeys(shard.id)
     }
 
+    /// All nodes for which ``isSpare(_:)`` holds. It reads the jobs only once.
+    package var spares: Set<NodeID> {
+        var targets: Set<ShardID> = []
+        for job in jobs where job.status == .running {
+            if case .migration(let plan) = job.kind { targets.formUnion(plan.moves.map(\.target)) }
+        }
+        let empty = shards.filter {
+            $0.replicas.isEmpty && !slots.hasSlots($0.id) && !targets.contains($0.id)
+        }
+        return Set(empty.map(\.primary))
+    }
+
     /// Whether the shard has slots, or a migration is bringing it some.
     package func holdsKeys(_ shard: ShardID) -> Bool {
         slots.hasSlots(shard) || migration(to: [shard]) != nil

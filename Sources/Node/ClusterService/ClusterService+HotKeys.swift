@@ -9,6 +9,12 @@ package import Keyspace
 package struct KeyRates: Equatable, Sendable {
     /// A key that commands have named. Its rates are estimates.
     package struct Key: Equatable, Sendable {
+        /// Equal names in different databases are different keys.
+        fileprivate struct Identity: Hashable {
+            let name: KeyName
+            let slot: HashSlot
+        }
+
         package let name: KeyName
         package let slot: HashSlot
         package fileprivate(set) var reads: Double
@@ -53,13 +59,18 @@ package struct KeyRates: Equatable, Sendable {
     }
 
     /// Adds the measurement of a node. Afterwards, `keys` is no longer sorted.
-    fileprivate mutating func add(_ other: KeyRates, of node: NodeID) {
+    ///
+    /// - Parameter positions: The index in `keys` of each key that has been added.
+    fileprivate mutating func add(
+        _ other: KeyRates, of node: NodeID, positions: inout [Key.Identity: Int]
+    ) {
         commands += other.commands
         bytes += other.bytes
         for var key in other.keys {
             key.nodes = [node]
-            guard let index = keys.firstIndex(where: { $0.slot == key.slot && $0.name == key.name })
-            else {
+            let identity = Key.Identity(name: key.name, slot: key.slot)
+            guard let index = positions[identity] else {
+                positions[identity] = keys.count
                 keys.append(key)
                 continue
             }
@@ -91,10 +102,11 @@ extension ClusterService {
         let question = NodeQuestion.hotKeys(window: window, database: database, order: order)
         let answers = await survey(question, of: nodes, in: view, width: .max)
         var sum = KeyRates(commands: 0, bytes: 0, keys: [])
+        var positions: [KeyRates.Key.Identity: Int] = [:]
         var unreported: [NodeID] = []
         for node in nodes {
             if case .hotKeys(let rates) = answers[node] {
-                sum.add(rates, of: node)
+                sum.add(rates, of: node, positions: &positions)
             } else {
                 unreported.append(node)
             }

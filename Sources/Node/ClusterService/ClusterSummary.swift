@@ -16,6 +16,29 @@ package enum ClusterHealth: String, Hashable, Sendable, CaseIterable {
     case failing
 }
 
+/// The slots of one view, by how well they are served. It takes one step for each shard.
+package struct SlotCoverage: Hashable, Sendable {
+    /// The number of slots that are served, according to ``ClusterView/service(of:)``.
+    package private(set) var served = 0
+    package private(set) var suspect = 0
+    package private(set) var dead = 0
+    /// Shards that own at least one slot.
+    package private(set) var shardCount = 0
+
+    package init(_ view: ClusterView) {
+        for shard in view.state.shards {
+            let count = view.state.slots.count(of: shard.id)
+            guard count > 0 else { continue }
+            shardCount += 1
+            switch view.service(of: shard) {
+            case .alive: served += count
+            case .suspect: suspect += count
+            case .dead, .left: dead += count
+            }
+        }
+    }
+}
+
 /// Counts of the cluster's slots, nodes and shards, from one view.
 package struct ClusterSummary: Hashable, Sendable {
     package let health: ClusterHealth
@@ -55,34 +78,20 @@ package struct ClusterSummary: Hashable, Sendable {
     package func nodeCount(_ health: MemberHealth) -> Int { nodesByHealth[Int(health.rawValue)] }
 
     package init(_ view: ClusterView) {
-        var slots = [Int](repeating: 0, count: MemberHealth.allCases.count)
-        var owning = 0
-        var serving = 0
-        var readOnly: [ShardID] = []
-        for shard in view.state.shards {
-            let count = view.state.slots.count(of: shard.id)
-            let service = view.service(of: shard)
-            slots[Int(service.rawValue)] += count
-            guard count > 0 else { continue }
-            owning += 1
-            serving += service.isPresent ? 1 : 0
-            if view.state.writeRefusal(of: shard) != nil { readOnly.append(shard.id) }
-        }
+        let coverage = SlotCoverage(view)
+        let owners = view.state.shards.filter { view.state.slots.hasSlots($0.id) }
+        let readOnly = owners.filter { view.state.writeRefusal(of: $0) != nil }.map(\.id)
         var nodes = [Int](repeating: 0, count: MemberHealth.allCases.count)
         for node in view.state.nodes { nodes[Int(view.health(of: node.id).rawValue)] += 1 }
         slotsAssigned = view.state.slots.assignedCount
-        slotsServed = slots[Int(MemberHealth.alive.rawValue)]
-        slotsClosed = view.state.closures.filter { $0.mode == .all }.reduce(0) { sum, closure in
-            view.state.shards.filter { view.service(of: $0) == .alive }.reduce(sum) {
-                $0 + view.state.slots.slots(of: $1.id).intersection(closure.slots).count
-            }
-        }
-        slotsSuspect = slots[Int(MemberHealth.suspect.rawValue)]
-        slotsDead = slots[Int(MemberHealth.dead.rawValue)] + slots[Int(MemberHealth.left.rawValue)]
+        slotsServed = coverage.served
+        slotsClosed = view.closedSlotCount
+        slotsSuspect = coverage.suspect
+        slotsDead = coverage.dead
         readOnlyShards = readOnly
         nodesByHealth = nodes
-        shardsWithSlots = owning
-        servingShards = serving
+        shardsWithSlots = coverage.shardCount
+        servingShards = owners.count { view.service(of: $0).isPresent }
         let impact = Impact(in: view)
         failureTolerance = impact.failureTolerance
         wantedReplicaCount = impact.wantedReplicaCount
@@ -114,6 +123,15 @@ package struct ClusterSummary: Hashable, Sendable {
 }
 
 extension ClusterView {
+    /// The number of served slots that an operation has closed to all commands.
+    fileprivate var closedSlotCount: Int {
+        let closures = state.closures.filter { $0.mode == .all }
+        guard !closures.isEmpty else { return 0 }
+        let alive = Set(state.shards.filter { service(of: $0) == .alive }.map(\.id))
+        let served = SlotSet(state.slots.runs.filter { alive.contains($0.shard) }.map(\.range))
+        return closures.reduce(0) { $0 + served.intersection($1.slots).count }
+    }
+
     /// The client addresses that several live members announce. A dead member does not count,
     /// because its replacement may use the same public address.
     fileprivate var sharedClientAddresses: [String: [NodeID]] {

@@ -27,19 +27,22 @@ final class DeferredReply: Sendable {
     private let server: HTTPServerCore
     let requestID: RequestID
     let isRead: Bool
+    private let isVital: Bool
     private let revocation: HTTPRevocation?
 
     /// - Parameter connection: suspended already.
     init(
         _ connection: SuspendedConnection, server: HTTPServerCore, requestID: RequestID,
-        isRead: Bool, revocation: HTTPRevocation?
+        isRead: Bool, isVital: Bool, revocation: HTTPRevocation?
     ) {
         self.revocation = revocation
         self.state = Mutex(.waiting(connection, nil))
         self.server = server
         self.requestID = requestID
         self.isRead = isRead
+        self.isVital = isVital
         server.suspendedCount.add(1, ordering: .relaxed)
+        if !isVital { server.waitingCount.add(1, ordering: .relaxed) }
     }
 
     /// Remembers the task that works on the answer, so that a time-out can cancel it. If the time
@@ -102,6 +105,7 @@ final class DeferredReply: Sendable {
 
     /// Nothing may touch the connection afterwards.
     private func resume(_ connection: SuspendedConnection) {
+        if !isVital { server.waitingCount.subtract(1, ordering: .relaxed) }
         MHD_resume_connection(connection.pointer)
         server.suspendedCount.subtract(1, ordering: .releasing)
     }

@@ -229,8 +229,10 @@ final class HTTPExchange {
     /// Whether the request must be refused, because its connection may only request vital paths.
     private var isCrowdedOut: Bool {
         guard let httpConnection, httpConnection.isSurplus else { return false }
-        return !server.configuration.vitalPaths.contains(match.endpoint.template)
+        return !isVital
     }
+
+    private var isVital: Bool { server.configuration.vitalPaths.contains(match.endpoint.template) }
 
     private var lacksCertificate: Bool {
         httpConnection?.tls?.lacksRequiredCertificate == true
@@ -268,9 +270,9 @@ final class HTTPExchange {
     /// Threads that check at the same moment may each admit one request above the limit.
     private func mayWait(_ request: HTTPRequest, isStream: Bool) -> Bool {
         let configuration = server.configuration
-        if configuration.vitalPaths.contains(match.endpoint.template) { return true }
+        if isVital { return true }
         let share = configuration.waitingShare(request, isStream)
-        let count = server.suspendedCount.load(ordering: .relaxed) + server.streams.count
+        let count = server.waitingCount.load(ordering: .relaxed) + server.streams.count
         return Double(count) < share * Double(configuration.connectionsOfAddress)
     }
 
@@ -301,7 +303,7 @@ final class HTTPExchange {
         MHD_suspend_connection(connection)
         let reply = DeferredReply(
             SuspendedConnection(connection), server: server, requestID: requestID,
-            isRead: method.isRead, revocation: revocation)
+            isRead: method.isRead, isVital: isVital, revocation: revocation)
         self.reply = reply
         let limit = match.endpoint.deadline ?? server.configuration.deadline
         guard server.deadlines.add(reply, within: limit) else {

@@ -64,8 +64,9 @@ package final class MHDServer: Sendable {
     /// Requests between their header and the end of their reply.
     package var requestsInFlight: Int { core.inFlightCount.load(ordering: .relaxed) }
 
-    /// Requests whose connection waits for deferred work.
-    package var requestsSuspended: Int { core.suspendedCount.load(ordering: .relaxed) }
+    /// Requests whose connection waits for deferred work, except those for vital paths. So a scrape
+    /// of metrics does not count itself.
+    package var requestsSuspended: Int { core.waitingCount.load(ordering: .relaxed) }
 
     /// Replies that are streams and have not ended.
     package var openStreams: Int { core.streams.count }
@@ -112,6 +113,8 @@ final class HTTPServerCore: Sendable {
     let listener: HTTPListener
     let inFlightCount = Atomic<Int>(0)
     let suspendedCount = Atomic<Int>(0)
+    /// Those of `suspendedCount` that are not for vital paths.
+    let waitingCount = Atomic<Int>(0)
     let isDraining = Atomic<Bool>(false)
     /// The grace is over: what comes now is refused.
     let isClosing = Atomic<Bool>(false)

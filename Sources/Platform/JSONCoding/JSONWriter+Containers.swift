@@ -1,6 +1,7 @@
 internal import CJansson
 
-// The generic `encode` of each container is the witness of all the typed requirements as well.
+// The generic `encode` of each container is the witness of the typed requirements as well. Only
+// the most frequent fields have a shorter way.
 
 struct JSONKeyedWriter<Key: CodingKey>: KeyedEncodingContainerProtocol {
     let node: JSONWriterNode
@@ -10,6 +11,14 @@ struct JSONKeyedWriter<Key: CodingKey>: KeyedEncodingContainerProtocol {
 
     mutating func encodeNil(forKey key: Key) {
         JSONScalar.set(object, key.stringValue, json_null())
+    }
+
+    mutating func encode(_ value: Int, forKey key: Key) {
+        JSONScalar.set(object, key.stringValue, JSONScalar.integer(Int64(value)))
+    }
+
+    mutating func encode(_ value: String, forKey key: Key) {
+        JSONScalar.set(object, key.stringValue, JSONScalar.string(value))
     }
 
     mutating func encode<T: Encodable>(_ value: T, forKey key: Key) throws {
@@ -144,7 +153,7 @@ enum JSONScalar {
         return nil
     }
 
-    private static func integer(_ value: Int64) -> JSONPointer {
+    fileprivate static func integer(_ value: Int64) -> JSONPointer {
         allocated(json_integer(json_int_t(value)))
     }
 
@@ -176,7 +185,7 @@ enum JSONScalar {
         return max(1, digits.count - leading - trailing)
     }
 
-    private static func string(_ value: String) -> JSONPointer {
+    fileprivate static func string(_ value: String) -> JSONPointer {
         // A Swift string is valid UTF-8, so jansson need not check it.
         allocated(withCharacters(of: value) { json_stringn_nocheck($0, $1) })
     }

@@ -6,9 +6,10 @@ package import EmberCluster
 package enum MemberRole: String, CaseIterable, Sendable {
     case primary, replica, spare
 
-    package init(of node: NodeID, in state: ClusterState) {
+    /// - Parameter spares: Those of the state. A list gets them once for all its rows.
+    package init(of node: NodeID, in state: ClusterState, spares: Set<NodeID>) {
         if state.role(of: node) == .primary {
-            self = state.isSpare(node) ? .spare : .primary
+            self = spares.contains(node) ? .spare : .primary
         } else {
             self = .replica
         }

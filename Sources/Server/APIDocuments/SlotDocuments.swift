@@ -42,36 +42,36 @@ extension SlotRangeDocument {
     }
 }
 
-extension SlotListDocument {
-    /// The ranges that have an owner, ascending.
-    package static func assigned(_ state: ClusterState) -> [SlotOwnerRangeDocument] {
-        state.slots.runs.map { run in
-            SlotOwnerRangeDocument(
-                start: run.range.start.index, end: run.range.end.index,
-                state: SlotStateName.assigned.rawValue, shard_id: run.shard.description,
-                primary_id: state.shards[run.shard]?.primary.description, quarantine_shard_id: nil)
-        }
-    }
+/// A range of slots with one owner, or with none. A fragmented map has thousands, so only those on
+/// a page become documents.
+package struct OwnedRange {
+    package let range: SlotRange
+    package var shard: ShardID?
+    /// The shard that may still serve the slots, although it has lost them.
+    var quarantine: ShardID?
 
-    /// The ranges without an owner, split by the shard that may still serve them.
-    package static func unassigned(_ state: ClusterState) -> [SlotOwnerRangeDocument] {
+    package var state: SlotStateName { shard == nil ? .unassigned : .assigned }
+
+    /// The ranges that have an owner, and then the others, split by their quarantine.
+    package static func all(in state: ClusterState) -> [OwnedRange] {
+        var ranges = state.slots.runs.map { OwnedRange(range: $0.range, shard: $0.shard) }
         var free = state.slots.unassigned
-        var ranges: [SlotOwnerRangeDocument] = []
         for entry in state.quarantine {
             let slots = entry.slots.intersection(free)
             free = free.subtracting(slots)
-            ranges += slots.ranges.map { unassigned($0, quarantine: entry.shard) }
+            ranges += slots.ranges.map { OwnedRange(range: $0, quarantine: entry.shard) }
         }
-        return ranges + free.ranges.map { unassigned($0, quarantine: nil) }
+        return ranges + free.ranges.map { OwnedRange(range: $0) }
     }
+}
 
-    private static func unassigned(
-        _ range: SlotRange, quarantine: ShardID?
-    ) -> SlotOwnerRangeDocument {
-        SlotOwnerRangeDocument(
-            start: range.start.index, end: range.end.index,
-            state: SlotStateName.unassigned.rawValue, shard_id: nil, primary_id: nil,
-            quarantine_shard_id: quarantine?.description)
+extension SlotOwnerRangeDocument {
+    package init(_ owned: OwnedRange, in state: ClusterState) {
+        self.init(
+            start: owned.range.start.index, end: owned.range.end.index,
+            state: owned.state.rawValue, shard_id: owned.shard?.description,
+            primary_id: owned.shard.flatMap { state.shards[$0] }?.primary.description,
+            quarantine_shard_id: owned.quarantine?.description)
     }
 }
 

@@ -1,4 +1,4 @@
-// The slot map goes from slots to shards. Lists of nodes and shards need the other direction, and
+// The slot map goes from slots to shards. Lists of shards need the other direction, and
 // would otherwise walk the map once for each row.
 
 package import EmberCluster
@@ -14,10 +14,5 @@ package struct SlotOwnership {
     /// Ascending.
     package func ranges(of shard: ShardID) -> [SlotRangeDocument] {
         ranges[shard, default: []].map(SlotRangeDocument.init)
-    }
-
-    /// The number of its slots.
-    package func count(of shard: ShardID) -> Int {
-        ranges[shard, default: []].reduce(0) { $0 + $1.count }
     }
 }

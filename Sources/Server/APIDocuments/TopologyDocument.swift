@@ -1,13 +1,13 @@
 package import EmberCluster
 
 extension TopologyNodeDocument {
-    package init(_ node: ClusterNode, in state: ClusterState, health: String) {
+    package init(_ node: ClusterNode, role: MemberRole, health: String) {
         self.init(
             id: node.id.description, address: node.address.respAuthority, host: node.address.host,
             resp_port: node.address.respPort,
             http_port: node.address.httpPort, resp_tls_port: node.tls?.resp,
             http_tls_port: node.tls?.http, bus_port: node.address.busPort,
-            shard_id: node.shard.description, role: MemberRole(of: node.id, in: state).rawValue,
+            shard_id: node.shard.description, role: role.rawValue,
             health: health, zone: node.zone, revision: node.revision)
     }
 }
@@ -32,7 +32,7 @@ extension ShardDocument {
             in_sync_replica_ids: shard.replicas.filter(shard.isActive).map(\.description),
             copy_floor: state.requiresReplica(shard) ? 2 : 1,
             absent_replica_ids: absent.isEmpty ? nil : absent,
-            slot_count: ownership.count(of: shard.id), slots: ownership.ranges(of: shard.id),
+            slot_count: state.slots.count(of: shard.id), slots: ownership.ranges(of: shard.id),
             revision: shard.revision)
     }
 }

@@ -41,9 +41,12 @@ package final class ControlAPI: Sendable {
         package var hasPublicMetrics = false
         /// The lines that `GET /v1/nodes/{id}/logs` shows.
         package var log = RecentLog()
-        /// Runs the handlers of reads, so that changes do not wait for them. Nil means the threads
-        /// of all other tasks.
+        /// Runs the handlers of reads and dry runs, so that probes and changes do not wait for
+        /// them. Nil means the threads of all other tasks.
         package var readExecutor: (any TaskExecutor)?
+        /// Renders the metrics and tracks the findings, which must not wait for readers either. Nil
+        /// means the threads of all other tasks.
+        package var monitoringExecutor: (any TaskExecutor)?
 
         package init(
             about: About, server: HTTPServerConfiguration = HTTPServerConfiguration(),
@@ -114,7 +117,8 @@ package final class ControlAPI: Sendable {
             self?.server.withLock { $0 }?.endRevokedRequests()
         }
         gate.open(router, policy)
-        let task = Task { [release = settings.about.version] in
+        let task = Task(executorPreference: settings.monitoringExecutor) {
+            [release = settings.about.version] in
             var report: NodeReport?
             repeat {
                 report = await FindingTracker(service, release: release).track(after: report)
@@ -143,7 +147,7 @@ package final class ControlAPI: Sendable {
             service: service, about: settings.about, polls: LongPolls(service),
             forwarder: Forwarder(service), metrics: metrics, log: settings.log,
             metricsAccess: settings.hasPublicMetrics ? .none : .viewer,
-            readExecutor: settings.readExecutor)
+            readExecutor: settings.readExecutor, monitoringExecutor: settings.monitoringExecutor)
     }
 }
 

@@ -348,6 +348,7 @@ struct Node {
         api.allowedHosts = settings.httpHosts
         api.hasPublicMetrics = settings.hasPublicMetrics
         api.readExecutor = BackgroundExecutor(name: "api-reads", threadCount: 1)
+        api.monitoringExecutor = BackgroundExecutor(name: "api-monitoring", threadCount: 1)
         api.ownHosts = [settings.bind, settings.announceHost]
         return api
     }

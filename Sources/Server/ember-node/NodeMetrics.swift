@@ -32,8 +32,8 @@ extension Node {
         }
     }
 
-    /// Each source runs at every scrape. None waits for a slow script, because the few HTTP threads
-    /// must stay free for the probes.
+    /// Each source runs at every scrape. None waits for a slow script, because monitoring must see
+    /// the node just then.
     func metrics(
         _ runtime: NodeRuntime, _ resp: RESPServer, _ service: ClusterService,
         _ keyspace: NodeKeyspace, _ replication: ReplicationService<LockedPartitions>

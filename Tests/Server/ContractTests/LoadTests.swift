@@ -9,7 +9,7 @@ import TestKit
 import Testing
 
 /// A thread for reads that is busy until it is released.
-private final class HeldExecutor: TaskExecutor {
+final class HeldExecutor: TaskExecutor {
     /// Nil when it is released.
     private let jobs = Mutex<[UnownedJob]?>([])
 
@@ -20,8 +20,27 @@ private final class HeldExecutor: TaskExecutor {
         if jobs.withLock({ $0?.append(job) }) == nil { run(job) }
     }
 
+    func hold() { jobs.withLock { $0 = $0 ?? [] } }
+
     func release() {
         for job in jobs.withLock({ $0.take() }) ?? [] { run(job) }
+    }
+
+    /// As `release`, but the held jobs run one after the other, as on the real thread.
+    func releaseInTurn() {
+        pthread_detach(
+            startThread {
+                while let job = self.takeFirstOrRelease() {
+                    job.runSynchronously(on: self.asUnownedTaskExecutor())
+                }
+            })
+    }
+
+    private func takeFirstOrRelease() -> UnownedJob? {
+        jobs.withLock { jobs in
+            if jobs?.isEmpty == true { jobs = nil }
+            return jobs?.removeFirst()
+        }
     }
 
     private func run(_ job: UnownedJob) {
@@ -36,7 +55,7 @@ private final class HeldExecutor: TaskExecutor {
     @Test func `every read runs on the thread for reads, and a change does not wait for it`()
         async throws
     {
-        let direct = ["getMetrics", "getIdentity", "getShardRDB", "getKeySlot"]
+        let direct = ["getMetrics", "getNodeMetrics", "getIdentity", "getShardRDB", "getKeySlot"]
         let reads = try Contract.load().operations.filter {
             $0.method == "GET" && $0.definition["x-ember-role"]?.string != "anybody"
                 && !direct.contains($0.id)
@@ -55,7 +74,7 @@ private final class HeldExecutor: TaskExecutor {
                 }
                 #expect(try await api.send(Self.change).status == 200)
                 let unhindered = [
-                    "/readyz", "/metrics", "/v1/cluster", "/v1/topology", "/v1/slots",
+                    "/livez", "/readyz", "/role/leader", "/metrics", "/v1/nodes/self/metrics",
                     "/v1/keyslot?key=a",
                 ]
                 for path in unhindered {
@@ -64,6 +83,57 @@ private final class HeldExecutor: TaskExecutor {
                 executor.release()
                 try await group.waitForAll()
             }
+        }
+    }
+
+    @Test(arguments: ["/v1/cluster", "/v1/topology", "/v1/nodes", "/v1/shards", "/v1/slots"])
+    func `the server's threads send a prepared reply, but never render one`(path: String)
+        async throws
+    {
+        let executor = HeldExecutor()
+        try await RunningAPI.run(configure: { $0.readExecutor = executor }) { api in
+            async let first = api.send(.get(path))
+            defer { executor.release() }
+            try await eventually { executor.heldCount == 1 }
+            executor.release()
+            let body = try await first.body
+            executor.hold()
+            #expect(try await api.send(.get(path)).body == body)
+        }
+    }
+
+    @Test func `a dry run is planned on the thread for reads`() async throws {
+        let executor = HeldExecutor()
+        try await RunningAPI.run(configure: { $0.readExecutor = executor }) { api in
+            async let plan = api.send(
+                .patch("/v1/cluster/config?dry_run=true", #"{"max_lag_ms": 6000}"#))
+            defer { executor.release() }
+            try await eventually { executor.heldCount == 1 }
+            #expect(try await api.send(Self.change).status == 200)
+            executor.release()
+            let status = try await plan.status
+            #expect(status == 200)
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a scrape has a thread of its own, and delays no probe, read or change`(isPublic: Bool)
+        async throws
+    {
+        let executor = HeldExecutor()
+        try await RunningAPI.run(
+            hasPublicMetrics: isPublic, configure: { $0.monitoringExecutor = executor }
+        ) { api in
+            async let scrape = api.send(.get("/metrics"))
+            defer { executor.release() }
+            // The other job tracks the findings.
+            try await eventually { executor.heldCount == 2 }
+            for request in [.get("/livez"), .get("/readyz"), .get("/v1/topology"), Self.change] {
+                #expect(try await api.send(request).status == 200, "\(request.target)")
+            }
+            executor.release()
+            let text = try await scrape.text
+            #expect(text.contains("ember_http_requests_suspended 0\n"))
         }
     }
 

@@ -173,19 +173,24 @@ extension Gather.Round {
         let position = Int(clamping: request &- id)
         let target: Gather.Target = tally.isOfReports ? .address(position) : .member(node)
         guard awaited.contains(target) || absent.contains(target) else { return }
+        // Each case first clears the tally. Otherwise each answer would copy all earlier ones.
         switch (tally, reply) {
         case (.primaries(var merged), .primary(let answer)):
+            tally = .confirmations
             merged.merge(answer)
             tally = .primaries(merged)
         case (.reports(let addresses, var answers), .report(let report, let wallTime)):
+            tally = .confirmations
             let offset = clockOffset(of: report, from: wallTime, at: now)
             answers[position] = ReportAnswer(node: node, report: report, clockOffset: offset)
             tally = .reports(of: addresses, answers)
         case (.clocks(var offsets), .report(let report, let wallTime)):
+            tally = .confirmations
             offsets[node] = clockOffset(of: report, from: wallTime, at: now)
             tally = .clocks(offsets)
         case (.confirmations, .confirmation): break
         case (.levels(let seen, var levels), .level(let peer)):
+            tally = .confirmations
             levels[node] = peer.level
             tally = .levels(seen: seen, levels)
         case (.primaries, _), (.reports, _), (.confirmations, _), (.levels, _), (.clocks, _): return

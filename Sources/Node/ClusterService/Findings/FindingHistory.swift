@@ -1,25 +1,11 @@
-import ClusterEngine
 import EmberCluster
-import GossipProtocol
-import RaftConsensus
 import Synchronization
 
 /// Remembers when this node first saw each finding, and each failure of its own checks. Any thread
 /// may call it. Times are wall-clock milliseconds since 1970.
 final class FindingHistory: Sendable {
-    /// The parts of the cluster view that findings depend on. They are compared to detect changes.
-    private struct Inputs: Equatable {
-        let topology: TopologyVersion
-        let applied: LogIndex
-        let leader: RaftID?
-        let secondLeader: NodeID?
-        let isFormed: Bool
-        let health: [MemberHealth]
-        let boots: [Boot]
-    }
-
     private struct State {
-        var inputs: Inputs?
+        var generation: UInt64 = 0
         var ofView: [String: Int64] = [:]
         var ofReports: [String: Int64] = [:]
         var report = NodeReport()
@@ -28,16 +14,13 @@ final class FindingHistory: Sendable {
 
     private let state = Mutex(State())
 
-    /// Whether the view has changed since the last call in a way that can affect the findings.
-    func isNew(_ view: ClusterView) -> Bool {
-        let inputs = Inputs(
-            topology: view.topologyVersion, applied: view.raft.applied, leader: view.raft.leader,
-            secondLeader: view.condition.secondLeader, isFormed: view.condition.notFormed == nil,
-            health: view.members.map(\.health),
-            boots: view.members.map(\.boot))
-        return state.withLock { state in
-            defer { state.inputs = inputs }
-            return state.inputs != inputs
+    /// Whether the content of the view has changed since the last call.
+    ///
+    /// - Parameter generation: Of ``PublishedState/content``.
+    func isNew(_ generation: UInt64) -> Bool {
+        state.withLock { state in
+            defer { state.generation = generation }
+            return state.generation != generation
         }
     }
 

@@ -21,10 +21,10 @@ package struct FindingTracker: Sendable {
     ///
     /// - Parameter former: The result of the call before.
     package func track(after former: NodeReport?) async -> NodeReport? {
-        let view = service.view.lastKnown
-        if service.published.findings.isNew(view) || service.published.plans.awaitsMember {
-            let rules = rules(for: view)
-            service.published.findings.date(rules.all, hasReports: false, at: rules.wallTime)
+        let published = service.published
+        if published.findings.isNew(published.content.generation) || published.plans.awaitsMember {
+            let rules = rules(for: service.view.lastKnown)
+            published.findings.date(rules.all, hasReports: false, at: rules.wallTime)
         }
         let report = ownReport()
         guard report != former else { return former }

@@ -24,10 +24,16 @@ extension ControlHandlers {
     func changing(
         _ subject: RouteRow.Subject, at row: RouteRow, by handler: @escaping ChangeHandler
     ) -> Route.Choosing {
-        { [traits = row.traits] request in
+        let making: Route.Choosing = { [traits = row.traits] request in
             .later { () async throws(Problem) in
                 try await change(subject, traits, request, by: handler)
             }
+        }
+        // A dry run is a read, and its plan grows with the cluster.
+        let planning = running(making, on: readExecutor)
+        return { request throws(Problem) in
+            let isDryRun = (try? QueryParameters(request.queryItems).flag("dry_run")) == true
+            return try isDryRun ? planning(request) : making(request)
         }
     }
 

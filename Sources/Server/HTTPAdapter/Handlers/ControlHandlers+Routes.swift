@@ -18,7 +18,8 @@ extension ControlHandlers {
     /// A request passes the layers in reverse: long poll, membership, safety headers, catching up,
     /// sharing, forwarding.
     private func add(_ row: RouteRow, to router: inout Router) {
-        let replies = PreparedRead(of: service, on: readExecutor)
+        let executor = row.traits.contains(.monitors) ? monitoringExecutor : readExecutor
+        let replies = PreparedRead(of: service, reuse: row.reuse, on: executor)
         var body = HTTPEndpoint.Body.none
         var prepared: (@Sendable () -> HTTPResponse?)?
         var handler: Route.Choosing
@@ -40,26 +41,24 @@ extension ControlHandlers {
                 try read(kind, request, reading)
             }
         case .prepared(let read):
-            let versioned: Read = { request, reading throws(Problem) in
-                try read(request, reading).versioned(by: reading.view)
-            }
             let isStandalone = row.traits.contains(.standalone)
             prepared = {
                 // This reply skips the layers below, and with them the check of membership.
                 guard isStandalone || service.view.membership == .member else { return nil }
-                return replies.plainResponse(at: row.path, versioned)
+                return replies.keptResponse(to: [])
             }
-            handler = reading(versioned)
+            handler = reading { request, reading throws(Problem) -> HTTPResponse in
+                try read(request, reading).versioned(by: reading.view)
+            }
         case .change(let change, let subject, let accepted):
             body = accepted
             handler = changing(subject, at: row, by: change)
         }
         handler = forwarding(row, handler, sharing: replies)
         if row.traits.contains(.polls) { handler = polls.versioning(handler) }
-        if row.isShared {
-            handler = replies.sharing(at: locator(row.node), keeps: prepared != nil, handler)
-        } else if row.isBackgroundRead {
-            handler = runningOnReadExecutor(handler)
+        if row.isShared { handler = replies.sharing(at: locator(row.node), handler) }
+        if row.isBackgroundRead, !row.isShared || row.searchesNode {
+            handler = running(handler, on: executor)
         }
         if row.readsOneResource { handler = catchingUpIfNotFound(handler) }
         handler = checkingSafetyHeaders(handler)
@@ -73,10 +72,12 @@ extension ControlHandlers {
             choosing: handler)
     }
 
-    private func runningOnReadExecutor(_ handler: @escaping Route.Choosing) -> Route.Choosing {
+    func running(
+        _ handler: @escaping Route.Choosing, on executor: (any TaskExecutor)?
+    ) -> Route.Choosing {
         { request in
             .later { () async throws(Problem) in
-                try await withTaskExecutorPreference(readExecutor) { () async throws(Problem) in
+                try await withTaskExecutorPreference(executor) { () async throws(Problem) in
                     try await handler(request).response
                 }
             }
@@ -124,17 +125,18 @@ extension ControlHandlers {
     ) -> Route.Choosing {
         var handler = handler
         var timeout = Forwarder.timeout
-        var isOptional = false
+        var fallback = Forwarder.Fallback.never
         switch row.node {
         case .local: return handler
         case .inQuery: handler = hidingNodeID(from: handler)
-        case .leader: isOptional = true
+        case .leader: fallback = .withoutReply
+        case .surveyor: fallback = .withoutSuccess
         case .primaryOfShard(let limit): timeout = limit
         case .inPath, .inQueryOrAll, .primaryOfSlot, .primaryOfDatabases: break
         }
         forwarder.serve(row, by: row.isShared ? replies.sharing(at: nil, handler) : handler)
         return forwarder.route(
-            row, to: locator(row.node), within: timeout, isOptional: isOptional, handler)
+            row, to: locator(row.node), within: timeout, fallback: fallback, handler)
     }
 
     private func hidingNodeID(from handler: @escaping Route.Choosing) -> Route.Choosing {
@@ -151,6 +153,7 @@ extension ControlHandlers {
         case .inPath: return nodeInPath
         case .inQuery, .inQueryOrAll: return nodeInQuery
         case .leader: return leader
+        case .surveyor: return surveyor
         case .primaryOfShard: return primaryOfShard
         case .primaryOfSlot: return primaryOfSlot
         case .primaryOfDatabases: return primaryOfDatabases
@@ -171,6 +174,13 @@ extension ControlHandlers {
     private func leader(_ request: HTTPRequest) throws(Problem) -> NodeID {
         let view = service.view
         return view.leader?.id ?? view.selfID
+    }
+
+    /// A read of one node or shard asks few members, and `self` must mean this node.
+    private func surveyor(_ request: HTTPRequest) throws(Problem) -> NodeID {
+        let view = service.view
+        let isNarrow = request.queryItems.contains { $0.name == "node_id" || $0.name == "shard_id" }
+        return isNarrow ? view.selfID : view.surveyor
     }
 
     private func primaryOfShard(_ request: HTTPRequest) throws(Problem) -> NodeID {

@@ -21,6 +21,8 @@ struct ControlHandlers: Sendable {
     let metricsAccess: AccessRequirement
     /// See ``ControlAPI/Settings/readExecutor``.
     var readExecutor: (any TaskExecutor)?
+    /// See ``ControlAPI/Settings/monitoringExecutor``.
+    var monitoringExecutor: (any TaskExecutor)?
 
     /// Long polls end before the connection's deadline, and before common proxies time out.
     static let waitLimit = Duration.seconds(60)

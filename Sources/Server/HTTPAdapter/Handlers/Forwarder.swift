@@ -18,6 +18,16 @@ final class Forwarder: Sendable {
     /// For a request that takes no time at the other node.
     static let timeout = Duration.seconds(3)
 
+    /// When this node answers by itself after all.
+    enum Fallback {
+        case never
+        /// The other node does not answer.
+        case withoutReply
+        /// Also if it answers with an error. It may run an older release, or its reply may be too
+        /// large for the bus.
+        case withoutSuccess
+    }
+
     private struct Operation {
         let method: HTTPMethod
         let handler: Route.Choosing
@@ -33,11 +43,9 @@ final class Forwarder: Sendable {
     // MARK: Asking
 
     /// Makes the handler of the row run at the node that `locate` finds.
-    ///
-    /// - Parameter isOptional: This node answers by itself if the other one does not.
     func route(
         _ row: RouteRow, to locate: @escaping Locator, within timeout: Duration = Forwarder.timeout,
-        isOptional: Bool = false, _ handler: @escaping Route.Choosing
+        fallback: Fallback, _ handler: @escaping Route.Choosing
     ) -> Route.Choosing {
         let id = row.id
         return { [self] request throws(Problem) in
@@ -45,11 +53,12 @@ final class Forwarder: Sendable {
             guard node != service.view.selfID else { return try handler(request) }
             return .later { () async throws(Problem) in
                 do throws(Problem) {
-                    return try await self.forward(request, as: id, to: node, within: timeout)
+                    let reply = try await self.forward(request, as: id, to: node, within: timeout)
+                    if reply.status == 200 || fallback != .withoutSuccess { return reply }
                 } catch {
-                    guard isOptional else { throw error.at(self.service.view) }
-                    return try await handler(request).response
+                    guard fallback != .never else { throw error.at(self.service.view) }
                 }
+                return try await handler(request).response
             }
         }
     }

@@ -20,9 +20,11 @@ extension ControlHandlers {
             severity.admits($0.severity) && code.admits($0.code)
         }
         let page = try request.page(of: findings) { PageKey("\($0.severity.rank)\($0.id)") }
+        // If any node would do, the leader is named, so that all nodes propose the same line.
+        let anyNode = reading.view.leader?.id ?? reading.view.selfID
         return try reply(
             FindingListDocument(
-                findings: page.items.map { FindingDocument($0, reading.view) },
+                findings: page.items.map { FindingDocument($0, reading.view, anyNode: anyNode) },
                 next_page_token: page.nextToken), from: reading)
     }
 
@@ -45,6 +47,7 @@ extension ControlHandlers {
         // After an error Prometheus keeps the targets that it has. After a wrong list it does not.
         guard reading.view.selfNode != nil, state.nodes.count > 1 || state.slots.assignedCount > 0
         else { throw problem(.notReady("this node has not joined a cluster and has no slots")) }
+        let spares = state.spares
         // Dead members stay in the list, so that their `up` is 0.
         let groups = state.nodes.filter { $0.address != .none }.map { node in
             let url = node.baseURL.split(separator: "/")
@@ -56,7 +59,8 @@ extension ControlHandlers {
                     "__meta_ember_node_id": node.id.description,
                     "__meta_ember_address": node.address.respAuthority,
                     "__meta_ember_shard_id": node.shard.description,
-                    "__meta_ember_role": MemberRole(of: node.id, in: state).rawValue,
+                    "__meta_ember_role": MemberRole(of: node.id, in: state, spares: spares)
+                        .rawValue,
                     "__meta_ember_zone": node.zone,
                 ])
         }
@@ -65,12 +69,10 @@ extension ControlHandlers {
 }
 
 extension FindingDocument {
-    fileprivate init(_ finding: Finding, _ view: ClusterView) {
-        // If any node would do, the leader is named, so that all nodes propose the same line.
+    fileprivate init(_ finding: Finding, _ view: ClusterView, anyNode: NodeID) {
         let forms = finding.commands.all.map { remedy in
             RemedyForms(remedy) { node in
-                view.state.nodes[node ?? view.leader?.id ?? view.selfID]?.baseURL
-                    ?? "http://HOST:PORT"
+                view.state.nodes[node ?? anyNode]?.baseURL ?? "http://HOST:PORT"
             }
         }
         self.init(

@@ -16,16 +16,19 @@ extension ControlHandlers {
         let zone = try query.text("zone")
         let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id", from: reading)
         let view = reading.view
+        let spares = view.state.spares
         let nodes = view.state.nodes.filter {
-            (role == nil || role == MemberRole(of: $0.id, in: view.state)) && zone.admits($0.zone)
+            role.admits(MemberRole(of: $0.id, in: view.state, spares: spares))
+                && zone.admits($0.zone)
                 && health.admits(view.health(of: $0.id)) && shard.admits($0.shard)
         }
         let page = try request.page(of: nodes) { PageKey($0.id.description) }
-        let ownership = SlotOwnership(view.state.slots)
         let grants = view.state.nodesUnderMaintenance
         let document = NodeListDocument(
             revision: view.state.revision,
-            nodes: page.items.map { NodeDocument($0, view, ownership, maintenance: grants[$0.id]) },
+            nodes: page.items.map {
+                NodeDocument($0, view, spares: spares, maintenance: grants[$0.id])
+            },
             next_page_token: page.nextToken)
         return try reply(document, from: reading)
     }
@@ -75,9 +78,9 @@ extension ControlHandlers {
 
     func node(_ id: NodeID, _ reading: Reading) throws(Problem) -> HTTPResponse {
         guard let node = reading.view.state.nodes[id] else { throw problem(.unknownNode(id)) }
-        let ownership = SlotOwnership(reading.view.state.slots)
         let grant = reading.view.state.nodesUnderMaintenance[id]
-        let document = NodeDocument(node, reading.view, ownership, maintenance: grant)
+        let document = NodeDocument(
+            node, reading.view, spares: reading.view.state.spares, maintenance: grant)
         return try reply(document, from: reading, taggedBy: node.revision)
     }
 
@@ -150,17 +153,16 @@ extension String {
 
 extension NodeDocument {
     fileprivate init(
-        _ node: ClusterNode, _ view: ClusterView, _ ownership: SlotOwnership, maintenance: JobID?
+        _ node: ClusterNode, _ view: ClusterView, spares: Set<NodeID>, maintenance: JobID?
     ) {
-        let isPrimary = view.state.shards[node.shard]?.primary == node.id
         let boot = view.boot(of: node.id)
         self.init(
             id: node.id.description, address: node.address.respAuthority, host: node.address.host,
             resp_port: node.address.respPort, http_port: node.address.httpPort,
             bus_port: node.address.busPort, shard_id: node.shard.description,
-            role: MemberRole(of: node.id, in: view.state).rawValue,
+            role: MemberRole(of: node.id, in: view.state, spares: spares).rawValue,
             health: view.health(of: node.id).name,
-            slot_count: isPrimary ? ownership.count(of: node.shard) : 0,
+            slot_count: view.state.slotCount(servedBy: node.id),
             raft_role: RaftMembership(of: node, view).rawValue,
             is_leader: view.raft.leader?.rawValue == node.raftID, is_self: node.id == view.selfID,
             zone: node.zone, promotion_rule: node.promotion.name,

@@ -11,9 +11,12 @@ import Synchronization
 extension ClusterView {
     /// For how long something that was rendered now stays true: until a pause ends. Other effects
     /// of the clock show within a second.
-    func validity(from now: Int64) -> Range<Int64> {
+    ///
+    /// - Parameter end: When the rendering has ended. The second counts from then, because a slow
+    ///   reply would otherwise be out of date before anybody could reuse it.
+    func validity(from now: Int64, renderedAt end: Int64) -> Range<Int64> {
         now..<state.automation.pauses.map(\.expiresAt).filter { $0 > now }.reduce(
-            now + 1_000, Swift.min)
+            max(now, end) + 1_000, Swift.min)
     }
 }
 
@@ -25,6 +28,15 @@ extension ClusterView {
 final class PreparedRead: Sendable {
     /// Clients choose the queries. Replies to further ones are not kept.
     private static let keptLimit = 16
+
+    /// For how long a local reply can be reused.
+    enum Reuse {
+        case never
+        /// It depends only on the query and the content of the view.
+        case untilChange
+        /// It depends on the clock too.
+        case briefly
+    }
 
     /// The time and the content of the view for which a reply holds.
     private struct Validity {
@@ -39,12 +51,14 @@ final class PreparedRead: Sendable {
     }
 
     private let service: ClusterService
+    private let reuse: Reuse
     private let queue: ReadQueue
     private let kept = Mutex(Kept())
 
     /// - Parameter executor: Runs the handlers; nil for the threads of all other tasks.
-    init(of service: ClusterService, on executor: (any TaskExecutor)?) {
+    init(of service: ClusterService, reuse: Reuse, on executor: (any TaskExecutor)?) {
         self.service = service
+        self.reuse = reuse
         queue = ReadQueue(on: executor)
     }
 
@@ -52,51 +66,30 @@ final class PreparedRead: Sendable {
     ///
     /// - Parameters:
     ///   - locate: Finds the node that has the answer; nil for the requests of other nodes.
-    ///   - keeps: Whether a local reply depends only on the query and the content of the view.
     ///   - handler: Its reply may depend on the path, the query and the client's role.
     func sharing(
-        at locate: Forwarder.Locator?, keeps: Bool = false, _ handler: @escaping Route.Choosing
+        at locate: Forwarder.Locator?, _ handler: @escaping Route.Choosing
     ) -> Route.Choosing {
         { [self] request throws(Problem) in
             let query = request.queryItems
             let consistency = try QueryParameters(query).choice("consistency", of: Consistency.self)
             let group = ReadQueue.Group(
                 node: try locate?(request), consistency: consistency ?? .local)
-            let isKept = keeps && group.consistency == .local && group.node == service.view.selfID
+            let isKept =
+                reuse != .never && group.consistency == .local && group.node == service.view.selfID
             if isKept, let known = keptResponse(to: query) { return .ready(known) }
             return .later { () async throws(Problem) in
                 try await self.queue.response(to: request, in: group) { () async throws(Problem) in
                     guard isKept else { return try await handler(request).response }
-                    let validity = self.validity
-                    let response = try await handler(request).response
-                    self.keep(response, to: query, validity)
-                    return response
+                    return try await self.keeping(request, handler)
                 }
             }
         }
     }
 
-    /// The reply to a request without a query, on the server's thread. It does not touch the view
-    /// while that has the same content. After an error it is nil, and the handler reports it.
-    func plainResponse(at path: String, _ read: ControlHandlers.Read) -> HTTPResponse? {
-        if let known = keptResponse(to: []) { return known }
-        let validity = validity
-        guard let id = RequestID("prepared"),
-            let response = try? read(
-                HTTPRequest(method: .get, path: path, requestID: id), service.localReading)
-        else { return nil }
-        keep(response, to: [], validity)
-        return response
-    }
-
-    /// To be read before the view that the reply shows.
-    private var validity: Validity {
-        Validity(
-            generation: service.published.content.generation,
-            times: service.localReading.view.validity(from: service.wallMilliseconds()))
-    }
-
-    private func keptResponse(to query: [HTTPRequest.QueryItem]) -> HTTPResponse? {
+    /// The reply that is at hand for this query. It takes constant time, so the server's thread may
+    /// call it.
+    func keptResponse(to query: [HTTPRequest.QueryItem]) -> HTTPResponse? {
         let generation = service.published.content.generation
         let now = service.wallMilliseconds()
         return kept.withLock { kept in
@@ -104,6 +97,23 @@ final class PreparedRead: Sendable {
             else { return nil }
             return kept.responses[query]
         }
+    }
+
+    private func keeping(
+        _ request: HTTPRequest, _ handler: Route.Choosing
+    ) async throws(Problem) -> HTTPResponse {
+        // The run before this one may have rendered the same reply.
+        if let known = keptResponse(to: request.queryItems) { return known }
+        // The generation is read before the view that the reply shows.
+        var validity = Validity(generation: service.published.content.generation)
+        let start = service.wallMilliseconds()
+        let view = service.localReading.view
+        let response = try await handler(request).response
+        validity.times =
+            reuse == .briefly
+            ? view.validity(from: start, renderedAt: service.wallMilliseconds()) : .min ..< .max
+        keep(response, to: request.queryItems, validity)
+        return response
     }
 
     private func keep(

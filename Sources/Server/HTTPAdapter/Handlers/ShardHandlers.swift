@@ -42,8 +42,8 @@ extension ControlHandlers {
 extension ClusterState {
     /// Each spare has an empty shard of its own, which operators do not count as a shard.
     var shardsWithoutSpares: [Shard] {
-        let owners = Set(slots.runs.map(\.shard))
-        return shards.filter { owners.contains($0.id) || !isSpare($0.primary) }
+        let spares = spares
+        return shards.filter { !spares.contains($0.primary) }
     }
 }
 

@@ -10,16 +10,17 @@ import HTTPServer
 extension ControlHandlers {
     func listSlots(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
         let query = try request.listQuery("consistency", "state", "shard_id")
-        let wanted = try query.choice("state", of: SlotStateName.self)?.rawValue
+        let wanted = try query.choice("state", of: SlotStateName.self)
         let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id", from: reading)
         let state = reading.view.state
-        let owner = shard?.description
-        let ranges = (SlotListDocument.assigned(state) + SlotListDocument.unassigned(state))
-            .filter { wanted.admits($0.state) && owner.admits($0.shard_id ?? "") }
-        let page = try request.page(of: ranges) { PageKey(UInt64($0.start)) }
+        let ranges = OwnedRange.all(in: state).filter {
+            wanted.admits($0.state) && (shard == nil || shard == $0.shard)
+        }
+        let page = try request.page(of: ranges) { PageKey(UInt64($0.range.start.index)) }
         let document = SlotListDocument(
             revision: state.revision, slots_assigned: state.slots.assignedCount,
-            slots_unassigned: HashSlot.count - state.slots.assignedCount, ranges: page.items,
+            slots_unassigned: HashSlot.count - state.slots.assignedCount,
+            ranges: page.items.map { SlotOwnerRangeDocument($0, in: state) },
             next_page_token: page.nextToken)
         return try reply(document, from: reading)
     }

@@ -19,11 +19,14 @@ extension ControlHandlers {
 extension TopologyDocument {
     fileprivate init(_ view: ClusterView) {
         let ownership = SlotOwnership(view.state.slots)
+        let spares = view.state.spares
         self.init(
             cluster_id: view.state.id.description, revision: view.state.revision,
             leader_id: view.leader?.id.description,
             nodes: view.state.nodes.map {
-                TopologyNodeDocument($0, in: view.state, health: view.health(of: $0.id).name)
+                TopologyNodeDocument(
+                    $0, role: MemberRole(of: $0.id, in: view.state, spares: spares),
+                    health: view.health(of: $0.id).name)
             },
             shards: view.state.shardsWithoutSpares.map { ShardDocument($0, view, ownership) },
             slots_assigned: view.state.slots.assignedCount,

@@ -24,8 +24,9 @@ struct HostPolicy: Sendable {
     ) -> HTTPRefusal? {
         // A browser always sends the field. Load balancers often do not.
         guard let host, !host.isEmpty else { return nil }
-        if !Self.isIPv4(host), !isKnown(host, announced) {
-            return Self.isProbe(path) ? nil : .foreignHost(host)
+        // A probe is not checked, so its cost does not grow with the members.
+        if !Self.isIPv4(host), !Self.isProbe(path), !isKnown(host, announced) {
+            return .foreignHost(host)
         }
         guard let origin, !method.isRead, !isOwn(origin, for: host), !Self.isProbe(path) else {
             return nil

@@ -5,7 +5,7 @@ import HTTPServer
 /// One operation of the API, with everything that the adapter does around its handler.
 struct RouteRow: Sendable {
     struct Traits: OptionSet, Sendable {
-        let rawValue: UInt8
+        let rawValue: UInt16
 
         /// It takes `since` and `wait`, and its reply has a version; see ``LongPolls``.
         static let polls = Traits(rawValue: 1 << 0)
@@ -18,8 +18,8 @@ struct RouteRow: Sendable {
         /// With `wait`, the read is repeated until it shows a converged cluster.
         static let waitsForShape = Traits(rawValue: 1 << 3)
         /// The read is answered on the server's thread, and for each request by itself: it is a
-        /// stream, monitoring must get it at once, or its cost is constant and below that of
-        /// passing it to another thread. The same holds for reads that need no role.
+        /// stream, or its cost is constant and below that of passing it to another thread. The
+        /// same holds for reads that need no role, unless they have the trait ``monitors``.
         static let direct = Traits(rawValue: 1 << 4)
         /// The change concerns only one node's process or files, and needs no leader. So the log
         /// does not store its idempotency key, and a retry must be harmless by itself.
@@ -27,6 +27,10 @@ struct RouteRow: Sendable {
         /// The `DELETE` replies with a resource, so its handler also answers a retry. Any other
         /// retried `DELETE` gets a `ChangeResult`, without a call of its handler.
         static let repliesWithResource = Traits(rawValue: 1 << 6)
+        /// The read runs on the thread for monitoring, where it does not wait for other reads.
+        static let monitors = Traits(rawValue: 1 << 7)
+        /// The prepared reply depends on the time, so it is reused only briefly.
+        static let showsClock = Traits(rawValue: 1 << 8)
     }
 
     /// The node that has the answer. Any other one forwards the request to it (see
@@ -42,6 +46,9 @@ struct RouteRow: Sendable {
         case inQueryOrAll
         /// The Raft leader, or the local node if that does not answer.
         case leader
+        /// For a read that asks all members, and that any node can answer: the Raft leader in a
+        /// large cluster, and otherwise the local node. See ``ClusterView/surveyor``.
+        case surveyor
         /// The primary of the shard in `{id}`.
         case primaryOfShard(timeout: Duration = Forwarder.timeout)
         /// The primary that serves `{slot}`.
@@ -120,11 +127,21 @@ struct RouteRow: Sendable {
         self.handler = handler
     }
 
-    /// Whether the handler runs on the thread for reads, where it cannot delay a change.
+    /// Whether the handler runs on the thread for reads or that for monitoring, where it cannot
+    /// delay a probe or a change.
     var isBackgroundRead: Bool {
-        guard case .role = access else { return false }
+        guard case .role = access else { return traits.contains(.monitors) }
         return method.isRead && !traits.contains(.direct)
     }
+
+    var reuse: PreparedRead.Reuse {
+        guard case .prepared = handler else { return .never }
+        return traits.contains(.showsClock) ? .briefly : .untilChange
+    }
+
+    /// Whether the answering node is found by an ID or a name, or is the leader. That takes a
+    /// search through the members.
+    var searchesNode: Bool { if case .local = node { false } else { true } }
 
     /// Whether equal requests share their work; see ``PreparedRead``. A handler that waits would
     /// keep the other requests from their turn.

@@ -22,10 +22,10 @@ extension ControlHandlers {
         [
             Row(
                 .get, "/v1/cluster", "getCluster", .viewer, .prepared(getCluster),
-                [.polls, .standalone], at: .inQuery),
+                [.polls, .standalone, .showsClock], at: .inQuery),
             Row(
                 .get, "/v1/cluster/findings", "listFindings", .viewer, .later(listFindings),
-                [.polls, .standalone]),
+                [.polls, .standalone], at: .surveyor),
             Row(
                 .delete, "/v1/cluster/findings/{id}", "dismissFinding", .admin,
                 .change(Self.dismissFinding, of: .topology)),
@@ -100,8 +100,8 @@ extension ControlHandlers {
                 .change(Self.addNode, of: .topology, body: .small), [.waits, .standalone]),
             Row(
                 .get, "/v1/nodes/stats", "listNodeStatistics", .viewer, .later(listNodeStatistics),
-                [.polls, .standalone]),
-            Row(.get, "/v1/latency", "getLatency", .viewer, .later(getLatency)),
+                [.polls, .standalone], at: .surveyor),
+            Row(.get, "/v1/latency", "getLatency", .viewer, .later(getLatency), at: .surveyor),
             Row(.get, "/v1/nodes/{id}", "getNode", .viewer, .read(getNode), .standalone),
             Row(
                 .delete, "/v1/nodes/{id}", "removeNode", .operator,
@@ -117,7 +117,7 @@ extension ControlHandlers {
                 .standalone, at: .inPath),
             Row(
                 .get, "/v1/nodes/{id}/metrics", "getNodeMetrics", .viewer, .now(getNodeMetrics),
-                .standalone, at: .inPath),
+                [.standalone, .monitors], at: .inPath),
             Row(
                 .get, "/v1/nodes/{id}/logs", "listNodeLogs", .admin, .now(listNodeLogs),
                 [.polls, .standalone], at: .inPath),
@@ -172,7 +172,9 @@ extension ControlHandlers {
             Row(
                 .get, "/v1/slots/stats", "listSlotStatistics", .viewer, .later(listSlotStatistics),
                 .polls, at: .inQueryOrAll),
-            Row(.get, "/v1/slots/weights", "getSlotWeights", .viewer, .later(getSlotWeights)),
+            Row(
+                .get, "/v1/slots/weights", "getSlotWeights", .viewer, .later(getSlotWeights),
+                at: .surveyor),
             Row(
                 .get, "/v1/slots/{slot}/keys", "listSlotKeys", .admin, .later(listSlotKeys), .polls,
                 at: .primaryOfSlot),
@@ -368,8 +370,10 @@ extension ControlHandlers {
                 at: .primaryOfDatabases),
             Row(.get, "/v1/keys", "listKeys", .admin, .later(listKeys), .polls),
             Row(.get, "/v1/keys/hot", "getHotKeys", .operator, .later(getHotKeys), .waits),
-            Row(.get, "/v1/slow_commands", "getSlowCommands", .operator, .later(getSlowCommands)),
-            Row(.get, "/v1/clients", "getClients", .operator, .later(getClients)),
+            Row(
+                .get, "/v1/slow_commands", "getSlowCommands", .operator, .later(getSlowCommands),
+                at: .surveyor),
+            Row(.get, "/v1/clients", "getClients", .operator, .later(getClients), at: .surveyor),
             Row(
                 .post, "/v1/clients/close", "closeClients", .operator,
                 .change(Self.closeClients, of: .topology, body: .keyPattern)),
@@ -450,7 +454,7 @@ extension ControlHandlers {
             Row(.get, "/version", "getVersion", .none, .now(getVersion), .standalone),
             Row(
                 .get, "/metrics", "getMetrics", metricsAccess, .now(getMetrics),
-                [.standalone, .direct]),
+                [.standalone, .monitors]),
             Row(.get, "/openapi.json", "getOpenAPI", .none, .now(getOpenAPI), .standalone),
             Row(.get, "/", "getIndex", .none, .now(getIndex), .standalone),
             Row(

@@ -8,19 +8,19 @@ import RaftConsensus
 ///
 /// - Parameter isOK: Whether the cluster state is `ok`, by this node's rule for full coverage.
 func clusterInfoText(_ view: ClusterView, isOK: Bool) -> String {
-    let summary = ClusterSummary(view)
+    let slots = SlotCoverage(view)
     let ownEpoch = view.selfNode.flatMap { view.state.shards[$0.shard] }?.configEpoch ?? 0
     let gossip = view.gossip
     let sent = gossip.packetsSent + gossip.syncsSent
     let received = gossip.packetsReceived + gossip.syncsReceived
     let fields: [(String, String)] = [
         ("cluster_state", isOK ? "ok" : "fail"),
-        ("cluster_slots_assigned", "\(summary.slotsAssigned)"),
-        ("cluster_slots_ok", "\(summary.slotsServed)"),
-        ("cluster_slots_pfail", "\(summary.slotsSuspect)"),
-        ("cluster_slots_fail", "\(summary.slotsDead)"),
+        ("cluster_slots_assigned", "\(view.state.slots.assignedCount)"),
+        ("cluster_slots_ok", "\(slots.served)"),
+        ("cluster_slots_pfail", "\(slots.suspect)"),
+        ("cluster_slots_fail", "\(slots.dead)"),
         ("cluster_known_nodes", "\(max(1, view.state.nodes.count))"),
-        ("cluster_size", "\(summary.shardsWithSlots)"),
+        ("cluster_size", "\(slots.shardCount)"),
         ("cluster_current_epoch", "\(view.state.revision)"),
         ("cluster_my_epoch", "\(ownEpoch)"),
         ("cluster_stats_messages_ping_sent", "\(gossip.probesSent)"),

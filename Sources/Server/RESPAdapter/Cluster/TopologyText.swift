@@ -8,27 +8,30 @@ import EmberCluster
 import GossipProtocol
 import RESPCodec
 
-/// Renders one view. Made for one use, as its tables are computed up front.
+/// Renders one view.
 struct TopologyText {
     private let view: ClusterView
     /// Whether the client speaks TLS. It is shown the ports of its own kind.
     private let isTLS: Bool
-    private let runs: [(range: SlotRange, shard: ShardID)]
-    /// The ranges of each shard, ascending.
-    private let ranges: [ShardID: [SlotRange]]
 
     init(_ view: ClusterView, isTLS: Bool) {
         self.isTLS = isTLS
         self.view = view
-        runs = view.state.slots.runs
-        ranges = Dictionary(grouping: runs, by: \.shard).mapValues { $0.map(\.range) }
+    }
+
+    /// The ranges of each shard, ascending.
+    private func rangesByShard() -> [ShardID: [SlotRange]] {
+        var ranges: [ShardID: [SlotRange]] = [:]
+        for run in view.state.slots.runs { ranges[run.shard, default: []].append(run.range) }
+        return ranges
     }
 
     // MARK: NODES
 
     /// One line per node, each with its line end.
     func nodes() -> String {
-        var text = view.state.nodes.map { line(of: $0) + "\n" }.joined()
+        let ranges = rangesByShard()
+        var text = view.state.nodes.map { line(of: $0, ranges[$0.shard] ?? []) + "\n" }.joined()
         if view.selfNode == nil {
             // On the way into a cluster: tools rely on a line flagged `myself`.
             text += "\(view.selfID) \(view.selfAddress) myself,master - 0 0 0 connected\n"
@@ -38,13 +41,15 @@ struct TopologyText {
 
     /// The lines of a primary's replicas, without their line ends.
     func replicaLines(of shard: Shard) -> [String] {
-        shard.replicas.compactMap { view.state.nodes[$0] }.map { line(of: $0) }
+        shard.replicas.compactMap { view.state.nodes[$0] }.map { line(of: $0, []) }
     }
 
     /// `id ip:port@cport flags primary ping-sent pong-recv config-epoch link-state slot...`
     ///
     /// Health is observed by SWIM, which keeps no pings per peer: both times are 0.
-    private func line(of node: ClusterNode) -> String {
+    ///
+    /// - Parameter ranges: Of the node's shard. Only a primary shows them.
+    private func line(of node: ClusterNode, _ ranges: [SlotRange]) -> String {
         let shard = view.state.shards[node.shard]
         let isPrimary = shard?.primary == node.id
         let health = view.health(of: node.id)
@@ -55,7 +60,7 @@ struct TopologyText {
             "0", "0", "\(shard?.configEpoch ?? 0)",
             health.isPresent ? "connected" : "disconnected",
         ]
-        if isPrimary { fields += (ranges[node.shard] ?? []).map(\.description) }
+        if isPrimary { fields += ranges.map(\.description) }
         if isPrimary, node.id == view.selfID { fields += openSlots(of: node.shard) }
         return fields.joined(separator: " ")
     }
@@ -82,15 +87,24 @@ struct TopologyText {
 
     /// Per range: start, end, then the primary and the replicas that can be reached.
     func slots(into reply: inout ReplyWriter) {
-        let served = runs.compactMap { run in
-            view.state.shards[run.shard].map { (run.range, servers(of: $0)) }
+        // A shard may have thousands of ranges, so its nodes are rendered once.
+        var servers: [ShardID: (count: Int, bytes: [UInt8])] = [:]
+        var scratch = ReplyWriter(version: reply.version)
+        for shard in view.state.shards where view.state.slots.hasSlots(shard.id) {
+            let nodes = self.servers(of: shard)
+            for node in nodes { slotNode(node.forClients, into: &scratch) }
+            servers[shard.id] = (nodes.count, Array(scratch.bytes))
+            scratch.removeAll()
+        }
+        let served = view.state.slots.runs.compactMap { run in
+            servers[run.shard].map { (run.range, $0) }
         }
         reply.array(served.count)
         for (range, nodes) in served {
             reply.array(2 + nodes.count)
             reply.integer(range.start.index)
             reply.integer(range.end.index)
-            for node in nodes { slotNode(node.forClients, into: &reply) }
+            nodes.bytes.withUnsafeBytes { reply.raw($0) }
         }
     }
 
@@ -118,11 +132,12 @@ struct TopologyText {
 
     /// Per shard: its slots as a flat list of starts and ends, and its nodes, the primary first.
     func shards(into reply: inout ReplyWriter) {
+        let rangesByShard = rangesByShard()
         reply.array(view.state.shards.count)
         for shard in view.state.shards {
             reply.map(2)
             reply.bulk("slots")
-            let ranges = ranges[shard.id] ?? []
+            let ranges = rangesByShard[shard.id] ?? []
             reply.array(2 * ranges.count)
             for range in ranges {
                 reply.integer(range.start.index)

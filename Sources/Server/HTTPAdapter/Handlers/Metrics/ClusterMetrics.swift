@@ -35,12 +35,15 @@ enum ClusterMetrics {
     private static func writeNode(
         _ view: ClusterView, holdsLease: Bool, checks: [ReadinessCheck], to page: inout MetricsText
     ) {
-        let role = view.selfNode.map { MemberRole(of: $0.id, in: view.state).rawValue } ?? "none"
+        let role = view.selfNode.map {
+            MemberRole(of: $0.id, in: view.state, spares: view.state.spares)
+        }
         page.family("ember_node_info", .gauge, "Always 1; the labels identify this node.")
         page.sample(
             [
                 "cluster_id": view.state.id.description, "node_id": view.selfID.description,
-                "shard_id": view.selfNode?.shard.description ?? "", "role": role,
+                "shard_id": view.selfNode?.shard.description ?? "",
+                "role": role?.rawValue ?? "none",
                 "address": view.selfAddress.respAuthority, "zone": view.selfNode?.zone ?? "",
             ], 1)
         page.gauge(
@@ -110,11 +113,10 @@ enum ClusterMetrics {
                 ["state": health.name], view.members.count { $0.health == health })
         }
         page.family("ember_operations", .gauge, "Recorded operations by kind and state.")
+        let jobs = Dictionary(grouping: view.state.jobs, by: \.kindName)
         for kind in OperationKind.allCases {
             for state in OperationState.allCases {
-                let count = view.state.jobs.count {
-                    $0.kindName == kind && $0.status.name == state
-                }
+                let count = jobs[kind]?.count { $0.status.name == state } ?? 0
                 page.sample(["kind": kind.rawValue, "state": state.rawValue], count)
             }
         }

@@ -112,15 +112,14 @@ final class FailoverMetrics: Sendable {
             "ember_shard_writes_refused", .gauge,
             "Whether the shard refuses writes because no replica is in sync, or its disk or "
                 + "memory is full.")
-        let readOnly = ClusterSummary(view).readOnlyShards
+        let state = view.state
         for shard in shards {
-            page.sample(["shard_id": "\(shard.id)"], readOnly.contains(shard.id))
+            let isRefusing = state.slots.hasSlots(shard.id) && state.writeRefusal(of: shard) != nil
+            page.sample(["shard_id": "\(shard.id)"], isRefusing)
         }
-        var slots: [ShardID: Int] = [:]
-        for run in view.state.slots.runs { slots[run.shard, default: 0] += run.range.count }
         page.family("ember_shard_slots", .gauge, "Slots assigned to the shard.")
         for shard in shards {
-            page.sample(["shard_id": "\(shard.id)"], slots[shard.id] ?? 0)
+            page.sample(["shard_id": "\(shard.id)"], state.slots.count(of: shard.id))
         }
         page.family(
             "ember_shard_epoch", .gauge,
@@ -131,18 +130,17 @@ final class FailoverMetrics: Sendable {
         page.family(
             "ember_failover_last_timestamp_seconds", .gauge,
             "Start time of the shard's last recorded failover.")
+        let starts = Dictionary(state.failovers.map { ($0.shard, $0.account.beganAt) }) { $1 }
         for shard in shards {
-            guard let last = view.state.failovers.last(where: { $0.shard == shard.id }) else {
-                continue
-            }
-            page.sample(["shard_id": "\(shard.id)"], Double(last.account.beganAt) / 1e3)
+            guard let start = starts[shard.id] else { continue }
+            page.sample(["shard_id": "\(shard.id)"], Double(start) / 1e3)
         }
     }
 
     /// A gauge, because the counters miss a loss that is older than this process.
     private static func writeLosses(_ view: ClusterView, at now: Int64, to page: inout MetricsText)
     {
-        let affected = view.state.shardsWithWriteLoss(at: now)
+        let affected = Set(view.state.shardsWithWriteLoss(at: now))
         page.family(
             "ember_shard_write_loss", .gauge,
             "Whether the shard has lost acknowledged writes, or may have. It is 1 for a day, or "
@@ -185,9 +183,11 @@ final class FailoverMetrics: Sendable {
         page.family(
             "ember_failover_blocked", .gauge,
             "Whether automatic failover is blocked because the shard failed over too often.")
+        let blocked = Set(state.failovers.map(\.shard)).filter {
+            state.failoverBlock(of: $0, at: now) != nil
+        }
         for shard in view.exportedShards {
-            page.sample(
-                ["shard_id": "\(shard.id)"], state.failoverBlock(of: shard.id, at: now) != nil)
+            page.sample(["shard_id": "\(shard.id)"], blocked.contains(shard.id))
         }
         page.family("ember_cluster_paused", .gauge, "Whether operators have paused an automation.")
         for scope in AutomationPause.Scope.allCases {

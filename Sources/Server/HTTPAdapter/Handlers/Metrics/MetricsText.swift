@@ -135,5 +135,5 @@ package struct MetricsText: Sendable {
     }
 }
 
-/// Adds families to the page at each scrape. Runs on an HTTP thread and must not block.
+/// Adds families to the page at each scrape. It must not block.
 package typealias MetricsSource = @Sendable (inout MetricsText) -> Void

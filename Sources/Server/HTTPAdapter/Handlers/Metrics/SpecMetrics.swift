@@ -11,6 +11,7 @@ enum SpecMetrics {
     static func write(_ plan: ClusterPlan?, in view: ClusterView, to page: inout MetricsText) {
         let state = view.state
         let spec = view.state.automation.spec
+        let spares = state.spares
         page.family(
             "ember_cluster_has_spec", .gauge,
             "Whether the cluster has a spec (a declared desired state).")
@@ -19,7 +20,7 @@ enum SpecMetrics {
             "ember_cluster_spares",
             "Number of spare nodes: members that are up, hold no data and are not being removed.",
             state.nodes.count {
-                !$0.isLeaving && view.health(of: $0.id) == .alive && state.isSpare($0.id)
+                !$0.isLeaving && view.health(of: $0.id) == .alive && spares.contains($0.id)
             })
         page.family(
             "ember_spec_differences", .gauge,

@@ -26,7 +26,9 @@ final class ViewCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         if isValid, let value = known?.values[key] { return value }
         // Two threads may both get here, which does no harm.
         let value = try make()
-        var next = (isValid ? known : nil) ?? State(view: view, validity: view.validity(from: now))
+        var next =
+            (isValid ? known : nil)
+            ?? State(view: view, validity: view.validity(from: now, renderedAt: now))
         next.values[key] = value
         state.withLock { [next] in $0 = next }
         return value
