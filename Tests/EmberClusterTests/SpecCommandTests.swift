@@ -41,7 +41,7 @@ import Testing
 
     @Test func `each number of a spec has its range`() {
         let fields: [(String, ClosedRange<Int>, (inout ClusterSpec, Int) -> Void)] = [
-            ("/shards", 1...BootstrapManifest.nodeLimit, { $0.shardCount = $1 }),
+            ("/shards", 1...1_000, { $0.shardCount = $1 }),
             ("/replicas_per_shard", 0...Shard.replicaLimit, { $0.replicasPerShard = $1 }),
             ("/repair_wait_ms", 1_000...86_400_000, { $0.repairWait = .milliseconds($1) }),
             ("/hold_ms", 0...604_800_000, { $0.holdTime = .milliseconds($1) }),

@@ -97,15 +97,17 @@ extension ClusterEngine {
         let open = state.openSlots
         let closed = state.closedSlots
         let impairments = state.impairments
-        var former: Shard?
-        if case .setInSync(let shard, _, _) = command.action { former = state.shards[shard] }
+        let formerShards = command.parts.compactMap { part in
+            if case .setInSync(let shard, _, _) = part.action { state.shards[shard] } else { nil }
+        }
         let outcome = stateMachine.apply(command, of: entry, time: time)
         let isReplayed = recovery.isReplayed(entry.index)
         if !isReplayed { logImpairments(after: impairments) }
         for slot in open where !isReplayed && state.openSlots[slot.id] == nil {
             evidence.closed(slot, by: applied.rawValue, at: now)
         }
-        if let former, !isReplayed, let shard = state.shards[former.id] {
+        for former in formerShards where !isReplayed {
+            guard let shard = state.shards[former.id] else { continue }
             evidence.changed(from: former, to: shard, at: now)
         }
         if raft.isLeader {
@@ -113,6 +115,27 @@ extension ClusterEngine {
             informOfChanges(to: open, at: now)
             informOfClosures(after: closed, at: now)
         }
+        if case .batch(let parts) = command {
+            for part in parts {
+                let own = state.outcome(ofPart: part, at: entry.index.rawValue) ?? outcome
+                conclude(part, with: own, in: entry, at: now)
+            }
+        } else {
+            conclude(command, with: outcome, in: entry, at: now)
+        }
+        if wasMember, state.nodes[local.id] == nil, !isRejoining { leaveForGood() }
+        if case .admitProcess(let process, _) = command.action { processAdmitted(process, at: now) }
+        adoptMembership(wasMember: wasMember)
+        followRemoval(wasRejoining: wasRejoining, at: now)
+        if !wasMember, leaseKey != nil { participant.expectLease(at: now) }
+    }
+
+    /// Logs an applied change, answers its callers, and informs the nodes that wait for it.
+    private mutating func conclude(
+        _ command: ClusterCommand, with outcome: ApplyOutcome, in entry: RaftEntry<ClusterCommand>,
+        at now: Instant
+    ) {
+        let isReplayed = recovery.isReplayed(entry.index)
         // A repeated proposal gets the outcome and index of the first entry, which made the change.
         let maker =
             command.stamp.flatMap { state.proposals.record(of: $0)?.index } ?? entry.index.rawValue
@@ -125,9 +148,7 @@ extension ClusterEngine {
         {
             outbox.log(.audited(record))
         }
-        if case .admitNode(let admission) = command.action, outcome == .changed {
-            noteMixedHosts(admission)
-        }
+        formingChanged(by: command, outcome, at: now)
         if let node = command.removedNode, state.tombstones[node]?.revision == entry.index.rawValue
         {
             endMeetings(with: node)
@@ -139,11 +160,6 @@ extension ClusterEngine {
         if let change = command.memberChange, outcome == .changed, !isReplayed {
             memberChanged(change, at: now)
         }
-        if wasMember, state.nodes[local.id] == nil, !isRejoining { leaveForGood() }
-        if case .admitProcess(let process, _) = command.action { processAdmitted(process, at: now) }
-        adoptMembership(wasMember: wasMember)
-        followRemoval(wasRejoining: wasRejoining, at: now)
-        if !wasMember, leaseKey != nil { participant.expectLease(at: now) }
     }
 
     /// Tells the primaries at once that slots were closed to clients or opened. So few writes slip
@@ -253,6 +269,7 @@ extension ClusterEngine {
         }
         adoptMembership(wasMember: wasMember)
         followRemoval(wasRejoining: wasRejoining, at: now)
+        if !wasMember, leaseKey != nil { participant.expectLease(at: now) }
         if follower.dispute != nil { disputeResolved() }
         if state.timeline != timeline { timelineChanged(wasMember: wasMember, at: now) }
     }

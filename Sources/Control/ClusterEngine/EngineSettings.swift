@@ -83,9 +83,10 @@ package struct EngineSettings: Sendable {
     /// Default 60 s.
     package var jobTimeout: Duration = .seconds(60)
 
-    /// The number of nodes that one job joins to the cluster at a time. Default 8: each join is two
-    /// commits at the leader.
-    package var concurrentJoinLimit = 8
+    /// The number of nodes that one job joins to the cluster at a time. Default 256: as many
+    /// new connections as the bus accepts at once. Lower: more waves, and every member applies each
+    /// wave by itself.
+    package var concurrentJoinLimit = 256
 
     /// How long a thread of the data path may be stuck before a primary leaves its shard to a
     /// replica in sync. Default 5 s. Lower: a short stall of the disk causes a failover.
@@ -158,6 +159,13 @@ package struct EngineSettings: Sendable {
     /// short lease, because the leader must be found before the lease expires.
     var searchInterval: Duration {
         overrides.contains(.election) ? retryInterval : min(retryInterval, raft.electionTimeout)
+    }
+
+    /// The pause before a step of a join is repeated, if it was last tried when the join had this
+    /// age. It grows to four times ``retryInterval``, so that the repeats of hundreds of joiners do
+    /// not keep a slow machine from answering.
+    func retryInterval(after age: Duration) -> Duration {
+        min(max(retryInterval, age / 4), retryInterval * 4)
     }
 
     var drift: ClockDrift { ClockDrift(permille: clockDriftPermille) }

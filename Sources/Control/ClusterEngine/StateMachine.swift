@@ -48,7 +48,7 @@ struct StateMachine: Sendable {
     ) -> ApplyOutcome {
         let outcome = state.apply(command, at: entry.index.rawValue)
         snapshots.applied(byteCount: entry.byteCount)
-        advance(to: entry, time: command.stamp?.time ?? time)
+        advance(to: entry, time: command.time ?? time)
         return outcome
     }
 

@@ -108,7 +108,9 @@ extension BusRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
         case .introduce(let introduction): writer.kind(0, introduction)
-        case .join(let admission, let cluster): writer.kind(1, admission, cluster)
+        case .join(let admission, let cluster):
+            writer.kind(1, admission, cluster)
+            writer.tagged(1, admission.profile)
         case .propose(let command): writer.kind(2, command)
         case .readIndex: writer.uint8(3)
         case .lease(let request): writer.kind(4, request)
@@ -145,7 +147,11 @@ extension BusRequest: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         switch try reader.uint8("request kind") {
         case 0: self = .introduce(try reader.value())
-        case 1: self = .join(try reader.value(), into: try reader.value())
+        case 1:
+            var admission: NodeAdmission = try reader.value()
+            let cluster: ClusterID = try reader.value()
+            admission.profile = try reader.tagged(1, "node profile")
+            self = .join(admission, into: cluster)
         case 2: self = .propose(try reader.value())
         case 3: self = .readIndex
         case 4: self = .lease(try reader.value())

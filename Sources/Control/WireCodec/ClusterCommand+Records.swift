@@ -5,7 +5,7 @@ import EmberCluster
 //   32 found         founder, address, feature level, and a lease length if it names one or has a
 //                    tail; tagged: 1 durability
 //   33 raise level   feature level, varint seen
-//   34 admit node    admission, varint level
+//   34 admit node    admission, varint level; tagged: 1 node profile
 //   35 replicate     node, shard, optional varint epoch
 //   36 set in-sync   shard, varint primary since, list of in-sync members
 //   37 fail over     failover
@@ -24,6 +24,7 @@ import EmberCluster
 //   57 audit         list of records, each an audit record
 //   59 create job    job record, with a purpose
 //   61 announce TLS  node, optional TLS ports
+//   62 batch         list of commands
 //   68 formation     formation step
 //   80 and 81        function libraries: `FunctionCodecs.swift`
 //   82 archive       archive change
@@ -57,6 +58,7 @@ extension ClusterCommand {
             writer.record(kind: 34) { writer in
                 writer.value(admission)
                 writer.varint(UInt64(admission.level))
+                writer.tagged(1, admission.profile)
             }
         case .replicate(let node, let shard, let epoch):
             writer.record(kind: 35) { writer in
@@ -81,6 +83,7 @@ extension ClusterCommand {
         case .pauseSlots(let pause): writer.record(kind: 41) { $0.value(pause) }
         case .moveSlots(let pause): writer.record(kind: 42) { $0.varint(pause) }
         case .resumeSlots(let pause): writer.record(kind: 43) { $0.varint(pause) }
+        case .batch(let parts): writer.record(kind: 62) { $0.list(parts) }
         case .formation(let step): writer.record(kind: 68) { $0.value(step) }
         case .requested(let origin, let change):
             writer.record(kind: 56) { writer in
@@ -118,6 +121,7 @@ extension ClusterCommand {
         case 34:
             var admission: NodeAdmission = try reader.value()
             admission.level = try reader.levelNumber()
+            admission.profile = try reader.tagged(1, "node profile")
             self = .admitNode(admission)
         case 35:
             self = .replicate(
@@ -153,12 +157,21 @@ extension ClusterCommand {
                     "purpose", .malformed("this field is required for this type of operation"))
             }
             self = .createJob(job)
-        case 68:
-            self = .formation(try reader.value())
-        case 57:
-            self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
+        case 62: self = .batch(try reader.batch())
+        case 68: self = .formation(try reader.value())
+        case 57: self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
         default: self = try Self(jobUpdate: kind, from: &reader)
         }
+    }
+}
+
+extension WireReader {
+    fileprivate mutating func batch() throws(WireError) -> [ClusterCommand] {
+        var parts: [ClusterCommand] = []
+        for _ in 0..<(try count("batch", limit: ClusterCommand.batchLimit)) {
+            parts.append(try change(except: [], "not bare"))
+        }
+        return parts
     }
 }
 

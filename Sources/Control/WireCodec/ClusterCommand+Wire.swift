@@ -59,7 +59,7 @@ extension ClusterCommand: WireCodable {
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .openSlot, .closeSlot, .announceTLS,
             .formation, .expireLeases, .rejoinNode, .requested, .audit, .changeArchive,
-            .changeClosure, .admitNode:
+            .changeClosure, .admitNode, .batch:
             encodeRecord(into: &writer)
         case .updateJob(let id, let update): update.encode(of: id, into: &writer)
         case .changeAccess(let change): change.encode(into: &writer)
@@ -128,14 +128,14 @@ extension ClusterCommand: WireCodable {
 
 extension WireReader {
     /// Reads a command that is wrapped in another one. Its kind is checked first, so that hostile
-    /// input cannot nest commands without limit.
+    /// input cannot nest commands without limit. A batch is never wrapped.
     mutating func change(
         except kinds: [UInt8], _ fault: String
     ) throws(WireError) -> ClusterCommand {
         var ahead = self
-        guard !kinds.contains(try ahead.uint8("command kind")) else {
-            throw error("change", .malformed(fault))
-        }
+        let kind = try ahead.uint8("command kind")
+        guard !kinds.contains(kind) else { throw error("change", .malformed(fault)) }
+        guard kind != 62 else { throw error("change", .malformed("a batch is never wrapped")) }
         return try value()
     }
 }
@@ -221,6 +221,26 @@ extension NodeAdmission: WireCodable {
         self.init(
             id: try reader.value(), address: try reader.value(), slots: try reader.value(),
             nonce: try reader.uint64("nonce"))
+    }
+}
+
+// NodeProfile := boot, place, zone, host label, client address, optional TLS ports
+extension NodeProfile: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(boot)
+        writer.value(place)
+        writer.text(zone)
+        writer.text(hostLabel)
+        writer.value(clientAddress)
+        writer.optional(tls)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(boot: try reader.value(), place: try reader.value())
+        zone = try reader.zone()
+        hostLabel = try reader.hostLabel()
+        clientAddress = try reader.value()
+        tls = try reader.optional("TLS ports")
     }
 }
 

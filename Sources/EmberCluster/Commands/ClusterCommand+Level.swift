@@ -8,12 +8,14 @@ extension ClusterCommand {
         case .createJob(let job): job.kind.request.level
         case .updateJob(_, let update): update.content.level
         case .changeArchive(let change): change.level
+        case .admitNode(let admission): admission.profile == nil ? .seventh : .eighth
+        case .batch(let parts): parts.reduce(.eighth) { max($0, $1.level) }
         case .automate(.reportUncleanRestart), .automate(.confirmSwitch): .eighth
         // These two entries set the level, so a log must accept them before it has that level.
         case .found, .raiseLevel: .oldest
         case .updateNode, .removeNode, .assignSlots, .unassignSlots, .releaseSlots,
             .bumpEpoch, .seal, .unseal, .advanceJob, .endJob, .labelNode, .preferVoting,
-            .readmitNode, .admitProcess, .admitNode, .cancelJoin, .arriveNode, .blockJob,
+            .readmitNode, .admitProcess, .cancelJoin, .arriveNode, .blockJob,
             .replicate, .setInSync, .failOver, .describeNode, .automate, .pauseSlots, .moveSlots,
             .resumeSlots, .openSlot, .closeSlot, .changeAccess, .changeFunctions, .audit,
             .announceTLS, .formation, .expireLeases, .rejoinNode, .changeClosure:

@@ -116,6 +116,9 @@ public enum ClusterCommand: Hashable, Sendable {
     case changeClosure(ClosureChange)
     /// Changes users or tokens.
     case changeAccess(AccessChange)
+    /// Changes that the leader has put into one entry, at most ``batchLimit``. Each is wrapped in
+    /// ``once(_:_:)``, and has an outcome of its own. A batch is never wrapped. It needs level 8.
+    case batch([ClusterCommand])
 }
 
 /// A node that asks to join the cluster, with the slots that it brings along.
@@ -132,6 +135,8 @@ public struct NodeAdmission: Hashable, Sendable {
     public let nonce: UInt64
     /// Number of the highest ``FeatureLevel`` that the joiner's binary knows.
     public var level = FeatureLevel.highest.number
+    /// What the node would otherwise report in further entries. It needs level 8.
+    package var profile: NodeProfile?
 
     /// Creates the admission of a node that runs this version.
     public init(id: NodeID, address: NodeAddress, slots: SlotSet, nonce: UInt64) {
@@ -139,6 +144,22 @@ public struct NodeAdmission: Hashable, Sendable {
         self.address = address
         self.slots = slots
         self.nonce = nonce
+    }
+}
+
+/// What a joining node says about itself, so that the entry that admits it can record all of it.
+package struct NodeProfile: Hashable, Sendable {
+    /// The process that asks, which becomes the node's ``NodeProcess``.
+    package let boot: Boot
+    package let place: BootPlace
+    package var zone = ""
+    package var hostLabel = ""
+    package var clientAddress = ClientAddress.same
+    package var tls: TLSPorts?
+
+    package init(boot: Boot, place: BootPlace) {
+        self.boot = boot
+        self.place = place
     }
 }
 

@@ -24,6 +24,11 @@ extension ClusterState {
             updateFloors(after: basis)
             dropOutdatedObservations()
         }
+        return makeOnce(command, at: index)
+    }
+
+    /// Makes the change, unless its stamp shows that it is a repeat.
+    mutating func makeOnce(_ command: ClusterCommand, at index: Revision) -> ApplyOutcome {
         guard let stamp = command.stamp else {
             defer { endPauses(at: index) }
             return make(command, at: index)
@@ -108,6 +113,7 @@ extension ClusterState {
         case .openSlot(let job): return openSlot(by: job, index)
         case .closeSlot(let closing): return closeSlot(closing, index)
         case .changeAccess(let change): return access.apply(change, index)
+        case .batch(let parts): return apply(batch: parts, at: index)
         }
     }
 
@@ -138,18 +144,33 @@ extension ClusterState {
         }
         // A node that returns may bring slots that were taken from its former shard.
         let former = tombstones[admission.id]?.shard ?? ShardID(ofFirstPrimary: admission.id)
-        let taken = SlotSet(slots.runs.map(\.range)).union(quarantined(for: former))
-        let overlap = admission.slots.intersection(taken)
-        guard overlap.isEmpty else { return .refused(.joinRefused(.overlap(overlap.ranges))) }
+        if !admission.slots.isEmpty {
+            let taken = SlotSet(slots.runs.map(\.range)).union(quarantined(for: former))
+            let overlap = admission.slots.intersection(taken)
+            guard overlap.isEmpty else { return .refused(.joinRefused(.overlap(overlap.ranges))) }
+        }
 
         var node = ClusterNode(id: admission.id, address: admission.address, shard: shard)
         node.joinNonce = admission.nonce
         tombstones[admission.id] = nil
         insert(node, raftID: index, index)
+        if let profile = admission.profile { record(profile, of: node, index) }
         slots.assign(admission.slots, to: shard)
         generations.bring(admission.slots, by: shard, at: index)
         shrinkQuarantine(of: former, by: admission.slots)
         return .changed
+    }
+
+    /// Records what a node that has just been added says about itself.
+    private mutating func record(_ profile: NodeProfile, of node: ClusterNode, _ index: Revision) {
+        nodes.update(node.id) { node in
+            node.zone = profile.zone
+            node.hostLabel = profile.hostLabel
+            node.clientAddress = profile.clientAddress
+            node.tls = profile.tls
+        }
+        processes[node.id] = NodeProcess(id: node.id, boot: profile.boot, place: profile.place)
+        shards.update(node.shard) { $0.setPrimary(boot: profile.boot, at: index) }
     }
 
     /// Adds a node as the primary of a new shard.
@@ -329,6 +350,8 @@ extension ClusterCommand {
             .changeClosure, .changeArchive:
             false
         case .once, .guarded, .requested: action.isAllowedWhileSealed
+        // Each part is checked by itself.
+        case .batch: true
         }
     }
 }

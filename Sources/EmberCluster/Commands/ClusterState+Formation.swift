@@ -51,7 +51,7 @@ extension ClusterState {
     }
 
     mutating func form(_ step: FormationStep, _ index: Revision) -> ApplyOutcome {
-        let before = formation
+        let before = (promise: formation.promise, decision: formation.decision)
         switch step {
         case .promise(let attempt):
             guard isBlank else { return .refused(.notBlank) }
@@ -62,9 +62,12 @@ extension ClusterState {
         case .layOut(let groups): return awaitsFounders ? layOut(groups, index) : .unchanged
         case .layOutDatabases(let members): return layOutDatabases(members, index)
         case .enroll(let newcomer): return enroll(newcomer)
-        case .finish(let id): formation.newcomers[id] = nil
+        case .finish(let id):
+            guard formation.newcomers[id] != nil else { return .unchanged }
+            formation.newcomers[id] = nil
+            return .changed
         }
-        return formation == before ? .unchanged : .changed
+        return (formation.promise, formation.decision) == before ? .unchanged : .changed
     }
 
     /// Makes one shard of each group and divides all slots among them. It is atomic, so that a

@@ -26,6 +26,8 @@ extension ClusterState {
     /// Admits a node. If another node is listed at its address, the command is refused, unless the
     /// operator allows the new node to take the address over.
     mutating func admit(_ admission: NodeAdmission, _ index: Revision) -> ApplyOutcome {
+        // Only an earlier admission is undone before a refusal. Other admissions copy no table.
+        guard arrivals[admission.id] != nil else { return replaceAdmission(by: admission, index) }
         let before = self
         let outcome = replaceAdmission(by: admission, index)
         if case .refused = outcome { self = before }
@@ -93,7 +95,7 @@ extension ClusterState {
 
     /// Another member that is listed at the same address.
     package func holder(of address: NodeAddress, but id: NodeID) -> ClusterNode? {
-        nodes.first { $0.id != id && $0.address.clashes(with: address) }
+        nodes.first { $0.address.clashes(with: address) && $0.id != id }
     }
 
     /// Whether the new node may take over the address of `holder`. A running join operation can
@@ -181,7 +183,7 @@ extension NodeAddress {
 
     /// Whether two nodes cannot use these addresses at the same time.
     func clashes(with other: NodeAddress) -> Bool {
-        host == other.host && (respPort == other.respPort || busPort == other.busPort)
+        (respPort == other.respPort || busPort == other.busPort) && host == other.host
             && self != .none
     }
 }

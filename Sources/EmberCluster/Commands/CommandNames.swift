@@ -16,6 +16,7 @@ extension ClusterCommand {
         case .endJob: "end_job"
         case .once, .guarded, .requested: action.name
         case .audit: "audit"
+        case .batch: "batch"
         case .labelNode: "label_node"
         case .announceTLS: "announce_tls"
         case .formation(.promise): "promise_founding"

@@ -17,9 +17,12 @@ public struct BootstrapManifest: Hashable, Sendable {
     /// The durability of the new cluster. Nil keeps that of the node which takes the request.
     public let durability: ClusterSettings.Durability?
 
-    /// The maximum number of nodes in a manifest. More are better added one by one. 1,000 is the
-    /// practical size of a Redis Cluster by its specification.
-    public static let nodeLimit = 1_000
+    /// The maximum number of nodes in a manifest. More can be added afterwards. 2,000 is the size
+    /// of the largest clusters that Valkey is run with.
+    public static let nodeLimit = 2_000
+
+    /// The most nodes in a manifest that release 0.8.0 reads.
+    private static let formerNodeLimit = 1_000
 
     /// The number of replicas per shard for a cluster of this size, unless the operator gives one.
     /// With two, a shard keeps every write on two disks while one of its members is away.
@@ -221,7 +224,9 @@ extension BootstrapManifest {
 extension BootstrapManifest: JobRequest {
     /// Release 0.8.0 knows no durability in a manifest, and spares only in `databases`.
     package var level: FeatureLevel {
-        durability != nil || keyspace == .slots && spareCount > 0 ? .eighth : .seventh
+        let hasSpares = keyspace == .slots && spareCount > 0
+        return durability != nil || hasSpares || nodes.count > Self.formerNodeLimit
+            ? .eighth : .seventh
     }
 
     /// Only an admin may give up durability, here as in the cluster's settings.

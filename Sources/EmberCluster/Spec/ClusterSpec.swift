@@ -77,7 +77,7 @@ public struct ClusterSpec: Hashable, Sendable {
     public var acceptsKeyLoss = false
 
     /// The valid values of ``shardCount``, up to as many shards as a bootstrap can make.
-    public static let shardCountRange = 1...BootstrapManifest.nodeLimit
+    public static let shardCountRange = 1...1_000
     /// The valid ``repairWait`` in milliseconds: a second to a day.
     public static let repairWaitRange: ClosedRange<Int64> = 1_000...86_400_000
     /// The valid ``holdTime`` in milliseconds: up to a week.

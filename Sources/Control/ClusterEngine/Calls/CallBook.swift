@@ -49,6 +49,7 @@ struct CallBook: Sendable {
     private let timeout: Duration
     private let retryInterval: Duration
     private var calls = PendingCalls()
+    private var queue = ProposalQueue()
 
     init(client: ProposalClient, settings: EngineSettings) {
         self.client = client
@@ -153,10 +154,27 @@ struct CallBook: Sendable {
             command)
     }
 
-    /// Notes that the call's change was appended to this node's log.
-    mutating func proposed(_ id: UInt64, at position: LogPosition) {
-        calls[id]?.stage = .proposed(position)
-        calls.notePosition(position.index, of: id)
+    /// Notes that the changes of these calls were appended to this node's log, as one entry.
+    mutating func proposed(_ ids: [UInt64], at position: LogPosition) {
+        for id in ids { calls[id]?.stage = .proposed(position) }
+        calls.notePosition(position.index, of: ids)
+    }
+
+    /// Lets the call wait for others, with which it is attempted together.
+    mutating func enqueue(_ id: UInt64) {
+        guard case .waiting = calls[id]?.stage else { return }
+        calls[id]?.stage = .queued
+        queue.add(id)
+    }
+
+    /// When the queued calls are due; nil if there are none.
+    var queueDeadline: Instant? { queue.deadline }
+
+    /// Returns the queued calls, which now wait for an attempt again.
+    mutating func takeQueued(nodeCount: Int, at now: Instant) -> [UInt64] {
+        let ids = queue.take(nodeCount: nodeCount, at: now).filter { calls[$0]?.stage == .queued }
+        for id in ids { calls[id]?.stage = .waiting(until: now) }
+        return ids
     }
 
     /// The read waits for this confirmation of leadership.
@@ -201,7 +219,7 @@ struct CallBook: Sendable {
                 let isLate = since.advanced(by: retryInterval * 3) <= now
                 if isLate || leader != receiver { wake(call.id) }
             case .waiting(let until) where until <= now: steps.append(.attempt(call.id))
-            case .waiting, .proposed, .reading, .decided: break
+            case .waiting, .queued, .proposed, .reading, .decided: break
             }
         }
         return steps
@@ -212,7 +230,7 @@ struct CallBook: Sendable {
         for call in calls {
             switch call.stage {
             case .forwarded, .waiting: wake(call.id)
-            case .proposed, .reading, .decided: break
+            case .queued, .proposed, .reading, .decided: break
             }
         }
     }
@@ -274,9 +292,9 @@ struct CallBook: Sendable {
         }
     }
 
-    /// Returns the answers of the calls that an applied entry completes. There may be two: the call
-    /// that this node proposed at that log position, and the call named in the entry's
-    /// deduplication stamp.
+    /// Returns the answers of the calls that an applied change completes. There may be two: the
+    /// call that this node proposed at that log position, and the call named in the change's
+    /// deduplication stamp. Call this for each part of an entry, in their order.
     ///
     /// - Parameter maker: Index of the entry that made the change; a repeat has the outcome of the
     ///   first entry.
@@ -342,6 +360,9 @@ struct CallBook: Sendable {
         for call in calls {
             if case .admission = call.request {
                 precondition(call.isFromPeer, "call \(call.id) admits a node unasked")
+            }
+            if case .queued = call.stage {
+                precondition(queue.ids.contains(call.id), "call \(call.id) is in no queue")
             }
             if case .forwarded = call.stage {
                 precondition(call.mayBeForwarded, "call \(call.id) was forwarded twice")

@@ -1,7 +1,7 @@
 // Calls come from the service layer, from other nodes, and from the engine itself. Any node takes
 // them. The leader decides, and the caller gets the answer when the change is applied here.
 
-@_spi(Mutants) import EmberCluster
+import EmberCluster
 import RaftConsensus
 import WireCodec
 
@@ -41,6 +41,9 @@ extension ClusterEngine {
             deliver(CallBook.Answer(origin: origin, request: request, result: .failure(error)))
         }
         guard hasRoomForCalls else { return refuse(.overloaded) }
+        if case .change(.batch) = request {
+            return refuse(.unsupported("only the leader puts changes into a batch"))
+        }
         // Refuse a change that could not be decoded again by the leader or from disk. A peer's
         // change needs no check, because it has just been decoded.
         if !origin.isPeer, case .change(let command) = request,
@@ -92,8 +95,9 @@ extension ClusterEngine {
     /// Advances every call that the latest inputs have unblocked.
     mutating func advanceCalls(at now: Instant) {
         for step in calls.readySteps(applied: applied) { carryOut(step, at: now) }
+        proposeQueued(at: now)
         for id in transfers.takeWoken() { attemptTransfer(id, at: now) }
-        for meeting in meetings { checkMeeting(meeting) }
+        checkMeetings()
         endRounds(at: now)
         confirmApplied(at: now)
     }
@@ -113,12 +117,20 @@ extension ClusterEngine {
     }
 
     private mutating func attempt(_ id: UInt64, at now: Instant) {
-        if let command = calls.command(of: id), command.level > knownLevel {
-            return refuse(id, needing: command.level, at: now)
+        if let command = calls.command(of: id) {
+            if command.level > knownLevel { return refuse(id, needing: command.level, at: now) }
+            if queues(command) { return calls.enqueue(id) }
         }
+        if let command = takeAttempt(id, at: now) { propose(command, for: id, at: now) }
+    }
+
+    /// Makes the call's next attempt, unless that is to append a change to this node's log.
+    ///
+    /// - Returns: That change, with its stamp.
+    mutating func takeAttempt(_ id: UInt64, at now: Instant) -> ClusterCommand? {
         switch calls.nextAttempt(for: id, with: leadership, applied: applied, at: now) {
         case nil: break
-        case .propose(let command): propose(command, for: id, at: now)
+        case .propose(let command): return command
         case .confirmLeadership:
             let token = local.nextReadToken()
             do {
@@ -131,10 +143,11 @@ extension ClusterEngine {
             outbox.ask(request, as: id, to: address(of: leader))
         case .giveUp(let answer): deliver(answer)
         }
+        return nil
     }
 
     /// The cluster has this feature level, or a higher one that this node has not heard of.
-    private var knownLevel: FeatureLevel { max(state.featureLevel, local.level ?? .oldest) }
+    var knownLevel: FeatureLevel { max(state.featureLevel, local.level ?? .oldest) }
 
     /// Refuses a change that needs a higher feature level than the cluster has. Older members could
     /// not decode it, neither in the log nor in a request to the leader.
@@ -146,60 +159,6 @@ extension ClusterEngine {
             || raft.isLeader && !raft.leadsWithFullKnowledge
         guard isBehind else { return deliver(calls.end(id, .failure(refusal))) }
         calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
-    }
-
-    private mutating func propose(_ command: ClusterCommand, for id: UInt64, at now: Instant) {
-        if let record = command.stamp.flatMap({ state.proposals.record(of: $0) }) {
-            let answer = EngineAnswer.applied(record.outcome, revision: record.index)
-            let index = LogIndex(record.index)
-            return deliver(calls.decided(id, answer, at: index, applied: applied))
-        }
-        if case .admitNode(let admission) = command.action,
-            controllers.jobs.isCancelled(admission, at: now)
-        {
-            return deliver(calls.end(id, .failure(.joinRefused(.withdrawn))))
-        }
-        if mustYieldVote(command.change, at: now) {
-            let refusal = ClusterError.notReady(
-                """
-                the node cannot be removed yet, because it is still a Raft voter; try again \
-                shortly
-                """)
-            return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
-        }
-        if mustKeepReplicas(against: command, at: now) {
-            let refusal = ClusterError.notReady(
-                "the last replica stays in sync until it is known that the primary is not at fault")
-            return deliver(calls.end(id, .failure(refusal)))
-        }
-        if case .setInSync(let shard, let since, _) = command.action,
-            controllers.failovers.isDeciding(shard, since: since)
-        {
-            // A failover is choosing the next primary from the in-sync set, so the set must not
-            // change.
-            let refusal = ClusterError.notReady(
-                """
-                the list of in-sync replicas cannot change while the shard is choosing a new \
-                primary
-                """)
-            return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
-        }
-        let entry = command.dated(clock.wallTime(at: now))
-        do {
-            let position = try raft.propose(entry, byteCount: entry.wireBytes.count)
-            calls.proposed(id, at: position)
-            appended(command, at: position.index)
-            if Mutant.answeredBeforeCommit.isPlanted {
-                let answer = EngineAnswer.applied(.changed, revision: position.index.rawValue)
-                deliver(calls.end(id, .success(answer)))
-            }
-        } catch {
-            // Do not retry a decision that relies on an expired lease, because the lease may be
-            // renewed before the next attempt.
-            if calls.endsWithLeadership(id) { return deliver(calls.end(id, .failure(.noLeader))) }
-            calls.postpone(id, because: error.reasonForCaller, at: now)
-            if case .storageIsFull = error { deliver(calls.endIfDiskStaysFull(id, at: now)) }
-        }
     }
 
     // MARK: Answers
@@ -259,20 +218,6 @@ extension ClusterEngine {
             (_, .success(.primaries)), (_, .success(.lagging)),
             (_, .success(.forwarded)), (_, .success(.reports)), (_, .success(.survivor)):
             preconditionFailure("\(result) is no answer to a change or a read")
-        }
-    }
-}
-
-extension RaftRefusal {
-    /// The error that the caller gets if its call times out after this refusal; nil for refusals
-    /// that are left to the next leader.
-    fileprivate var reasonForCaller: ClusterError? {
-        switch self {
-        case .tooManyUncommittedBytes: .overloaded
-        case .storageIsFull: .leaderDiskFull
-        case .notLeader, .transferring, .noCommitInTerm, .changeInFlight, .notAMember, .noVoters,
-            .notAVoter:
-            nil
         }
     }
 }

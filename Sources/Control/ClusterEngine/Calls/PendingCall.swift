@@ -4,7 +4,7 @@ import WireCodec
 
 /// A change to the cluster state, or a linearizable read of it, that has not been answered yet.
 ///
-///     waiting ──▶ proposed ──────────────▶ decided ──▶ answered, once applied here
+///     waiting ──▶ (queued) ──▶ proposed ─▶ decided ──▶ answered, once applied here
 ///        ▲ │                                  ▲
 ///        │ └────▶ forwarded (or reading) ─────┘
 ///        └──────────────┘  leader lost, refused for now, or no answer
@@ -38,6 +38,8 @@ struct PendingCall: Identifiable, Sendable {
     enum Stage: Equatable, Sendable {
         /// Waits for a leader or for a retry, which is due at the given instant.
         case waiting(until: Instant)
+        /// Waits in this leader's ``ProposalQueue``.
+        case queued
         /// Appended to this node's log, and not yet applied.
         case proposed(LogPosition)
         /// Forwarded to the leader at the given instant.
@@ -92,7 +94,7 @@ struct PendingCall: Identifiable, Sendable {
         guard request.command != nil else { return false }
         return switch stage {
         case .proposed, .forwarded: true
-        case .waiting, .reading, .decided: hasLostAttempt
+        case .waiting, .queued, .reading, .decided: hasLostAttempt
         }
     }
 

@@ -13,8 +13,8 @@ struct PendingCalls: Sendable {
     private var numbers = Deque<UInt64>()
     private(set) var engineChangeCount = 0
 
-    /// The call whose proposal is at an index of this node's log.
-    private var proposed: [LogIndex: UInt64] = [:]
+    /// The calls whose proposals are at an index of this node's log, in the order of its parts.
+    private var proposed: [LogIndex: ArraySlice<UInt64>] = [:]
     /// The call that waits for a confirmation of leadership.
     private var reads: [ReadToken: UInt64] = [:]
     /// The calls that are due for another attempt.
@@ -52,11 +52,14 @@ struct PendingCalls: Sendable {
 
     // MARK: Lists
 
-    mutating func notePosition(_ index: LogIndex, of id: UInt64) { proposed[index] = id }
+    mutating func notePosition(_ index: LogIndex, of ids: [UInt64]) { proposed[index] = ids[...] }
 
-    /// Removes and returns the number of the call whose proposal was appended at the index.
+    /// Removes and returns the number of the next call whose proposal was appended at the index.
     mutating func takePosition(_ index: LogIndex) -> UInt64? {
-        proposed.isEmpty ? nil : proposed.removeValue(forKey: index)
+        guard !proposed.isEmpty, var ids = proposed.removeValue(forKey: index) else { return nil }
+        let id = ids.popFirst()
+        if !ids.isEmpty { proposed[index] = ids }
+        return id
     }
 
     mutating func forgetPositions() {

@@ -16,6 +16,9 @@ extension ClusterEngine {
         watchMigrations(at: now)
         if calls.hasEngineChange { return }
         for job in state.jobs where !job.status.isEnded {
+            // Jobs that each add one node do not depend on each other, and take their steps
+            // together. Any other step waits for the outcome of the one before it.
+            if calls.hasEngineChange, !job.kind.addsOneNode { continue }
             switch job.kind {
             case .join(let target) where job.phase == .copying:
                 watchCopy(job, at: target, now: now)
@@ -33,7 +36,7 @@ extension ClusterEngine {
                     haveShardsRecovered ? .end(.succeeded) : .setPhase(.failingOver)
                 take(step, for: job, at: now)
             }
-            if calls.hasEngineChange { return }
+            if calls.hasEngineChange, !job.kind.addsOneNode { return }
         }
     }
 

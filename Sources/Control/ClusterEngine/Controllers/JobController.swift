@@ -36,6 +36,22 @@ struct JobController: Sendable {
         let id: JobID
         let deadline: Instant
         var gathering: NodeGathering
+        var joining = Progress<Job.Phase>()
+        var awaited = Progress<NodeID>()
+    }
+
+    /// A value that the job's phase shows, and that changes with each node. It follows at most once
+    /// a second, because each new phase costs an entry.
+    private struct Progress<Value: Equatable & Sendable>: Sendable {
+        private var shown: (value: Value, since: Instant)?
+
+        mutating func show(_ value: Value, at now: Instant) -> Value {
+            if let shown, shown.value == value || now < shown.since.advanced(by: .seconds(1)) {
+                return shown.value
+            }
+            shown = (value, now)
+            return value
+        }
     }
 
     /// The node at an address was invited by a job that has been cancelled.
@@ -106,7 +122,7 @@ struct JobController: Sendable {
         if blockers != job.blockers { return [.addBlocker(blockers)] }
         guard gathering.isComplete else {
             let meetings = run.gathering.beginMeetings(limit: concurrentJoinLimit)
-            return [.setPhase(gathering.phase)] + meetings
+            return [.setPhase(run.joining.show(gathering.phase, at: now))] + meetings
         }
         if case .join(let target) = job.kind, let shard = target.replicaOf {
             return steps(attaching: gathering.nodes[0], to: shard, in: view.state, isLate: isLate)
@@ -126,6 +142,7 @@ struct JobController: Sendable {
             }
             lagging = lagging ?? placed.first { state.isReplicaBehind($0) }
         }
+        if !isLate { lagging = lagging.map { run.awaited.show($0, at: now) } }
         return wait(for: lagging, in: view.state, isLate: isLate)
     }
 
@@ -240,6 +257,14 @@ struct JobController: Sendable {
 }
 
 extension Job.Kind {
+    /// Whether the job adds one node to the cluster or to a shard. A growing cluster has many.
+    var addsOneNode: Bool {
+        switch self {
+        case .join, .membership: true
+        default: false
+        }
+    }
+
     /// The nodes that the job adds, in order; nil for the kinds that others drive.
     fileprivate var targets: [JoinTarget]? {
         switch self {

@@ -13,6 +13,8 @@ struct LeaderControllers: Sendable {
     /// An impaired leader does not try to hand leadership over before this instant.
     var nextResignation = Instant.zero
     var arrivals = ArrivalReminders()
+    /// The nonces of the admissions that are in the log, and not applied yet.
+    var pendingAdmissions: Set<UInt64> = []
     var lease = LeaseController()
     var failovers: FailoverController
     /// The requests of primaries to go on without their last replicas.

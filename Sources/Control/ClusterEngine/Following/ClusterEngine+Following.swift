@@ -185,10 +185,11 @@ extension ClusterEngine {
         // in gossip until it has a log.
         guard request.committed == .zero || maySendRaft(to: peer.node, at: now) else { return }
         let content: TopologyReply.Content
-        if request.state == nil, let (start, entries) = entries(after: request) {
+        let wanted = request.state ?? firstState(for: peer, request)
+        if wanted == nil, let (start, entries) = entries(after: request) {
             content = .entries(after: start, entries)
         } else {
-            let position = request.state ?? StatePosition(index: .zero, offset: 0)
+            let position = wanted ?? StatePosition(index: .zero, offset: 0)
             guard let chunk = statePart(at: position, at: now) else { return }
             content = .state(chunk)
         }

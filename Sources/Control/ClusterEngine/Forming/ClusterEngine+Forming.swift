@@ -1,8 +1,8 @@
 // Nodes form their cluster by themselves (see "Forming by itself" in ClusterEngine/DESIGN.md). All
 // have the same list of *founders*. The one whose name sorts first is the *coordinator*.
 //
-//   1) poll      Each blank node asks all founders for their status, five times a second. If one
-//                is a member of a cluster, the node goes on at step 4.
+//   1) poll      Each blank node asks all founders for their status, up to five times a second. If
+//                one is a member of a cluster, the node goes on at step 4.
 //   2) promise   When all founders are blank and have the same settings, the coordinator begins an
 //                attempt. Each founder commits a promise of it in its own log.
 //   3) decide    When all have promised, and the grace time is over, the coordinator commits that.
@@ -111,7 +111,7 @@ extension ClusterEngine {
     mutating func continueForming(at now: Instant) {
         guard settings.forming.isOn else { return }
         let stage = formationStage
-        if stage.isBlank, founders.isDue(every: FounderPoll.interval, at: now) {
+        if stage.isBlank, founders.isDue(every: founders.interval, at: now) {
             adoptDurability(at: now)
             let contact = takeFoundingStep(at: now)
             pollFounders(joining: contact, at: now) { _ in true }

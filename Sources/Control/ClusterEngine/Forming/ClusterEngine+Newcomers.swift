@@ -17,7 +17,10 @@ extension ClusterEngine {
         if let layout { commands.append(firstSpec ?? .formation(layout)) }
         // A removal that waits for the voter controller must not hold up the other controllers.
         for command in commands where !mustYieldVote(command, at: now) {
-            proposeInternally(command, at: now)
+            // Newcomers that have their roles do not affect each other, and finish together.
+            let together =
+                command.finishesNewcomer ? commands.filter(\.finishesNewcomer) : [command]
+            for command in together { proposeInternally(command, at: now) }
             return true
         }
         return false
@@ -93,5 +96,11 @@ extension ClusterEngine {
             let missing = all.indices.first(where: { !listed.contains($0) })
         else { return text }
         return "\(text); waiting for \(all[missing].respAuthority)"
+    }
+}
+
+extension ClusterCommand {
+    fileprivate var finishesNewcomer: Bool {
+        if case .formation(.finish) = self { true } else { false }
     }
 }

@@ -13,8 +13,10 @@ struct FounderPoll: Sendable {
         let askedAt: Instant
     }
 
-    /// How often a node that is not in a cluster yet polls the founders.
-    static let interval = Duration.milliseconds(200)
+    /// The shortest time between two polls of a node that is not in a cluster yet.
+    private static let intervalMin = Duration.milliseconds(200)
+    /// All founders poll each other, so a long list is polled less often: 100 requests a second.
+    private static let intervalPerFounder = Duration.milliseconds(10)
     /// How often a node that is already in a cluster polls the founders.
     static let memberInterval = Duration.seconds(1)
     /// A member that has not heard of a leader for this long polls the founders. It is not
@@ -59,6 +61,12 @@ struct FounderPoll: Sendable {
     }
 
     // MARK: Asking
+
+    /// How often a node that is not in a cluster yet polls the founders.
+    var interval: Duration {
+        let paced = Self.intervalPerFounder * settings.founders.count
+        return min(max(Self.intervalMin, paced), Self.memberInterval)
+    }
 
     func isDue(every interval: Duration, at now: Instant) -> Bool {
         rounds.last.map { $0.at.advanced(by: interval) <= now } ?? true

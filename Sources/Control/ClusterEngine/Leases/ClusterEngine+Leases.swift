@@ -258,9 +258,11 @@ extension ClusterEngine {
     /// Checks an entry that the leader has just appended to its log, and remembers it if it will
     /// end a lease or change a shard's set of in-sync replicas.
     mutating func appended(_ command: ClusterCommand, at index: LogIndex) {
-        if let key = state.leaseEnded(by: command) { granter.appended(ending: key, at: index) }
-        if case .setInSync(let shard, _, _) = command.action {
-            controllers.pendingInSyncSets[shard] = index.rawValue
+        for part in command.parts {
+            if let key = state.leaseEnded(by: part) { granter.appended(ending: key, at: index) }
+            if case .setInSync(let shard, _, _) = part.action {
+                controllers.pendingInSyncSets[shard] = index.rawValue
+            }
         }
     }
 

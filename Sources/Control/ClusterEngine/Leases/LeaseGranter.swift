@@ -117,7 +117,7 @@ struct LeaseGranter: Sendable {
 
     mutating func appended(ending key: LeaseKey, at index: LogIndex) {
         precondition(
-            endings.last.map { $0.index < index } ?? true, "entry \(index) was appended twice")
+            endings.last.map { $0.index <= index } ?? true, "entry \(index) is out of order")
         endings.append((key, index))
     }
 

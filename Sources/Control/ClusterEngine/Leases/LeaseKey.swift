@@ -49,6 +49,8 @@ extension ClusterState {
         // The initial layout of a cluster can be ignored here, because it ends only the leases of
         // shards that have never had a slot.
         case .formation: return nil
+        // The caller asks for each part.
+        case .batch: return nil
         case .updateNode, .assignSlots, .unassignSlots, .releaseSlots, .bumpEpoch,
             .seal, .unseal, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
             .readmitNode, .guarded, .admitNode, .arriveNode, .blockJob, .found, .announceTLS,

@@ -7,6 +7,10 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
+    /// The longest log that a new member replays. Beyond it, decoding and saving the state is
+    /// cheaper than applying the entries.
+    private static let replayLimit: UInt64 = 64
+
     /// Handles the request for admission from a node that has committed to joining this cluster.
     mutating func admissionAsked(
         _ admission: NodeAdmission, into cluster: ClusterID, request id: UInt64,
@@ -33,8 +37,10 @@ extension ClusterEngine {
         if let refusal = levelRefusal(of: peer) {
             return outbox.reply(.refused(.joinRefused(refusal)), as: id, to: peer)
         }
-        self.request(
-            .admission(admission.by(peer)), for: .peer(request: id, peer), at: now)
+        var admission = admission.by(peer)
+        // Older members cannot read a profile, so the node reports its parts after the join.
+        if ClusterCommand.admitNode(admission).level > knownLevel { admission.profile = nil }
+        request(.admission(admission), for: .peer(request: id, peer), at: now)
     }
 
     func acceptance(of admission: NodeAdmission, _ outcome: ApplyOutcome) -> BusReply {
@@ -56,10 +62,41 @@ extension ClusterEngine {
             revision: node.revision, nonce: node.joinNonce)
     }
 
+    /// The state that a new member gets in place of a long log; nil if it gets entries. It includes
+    /// the member's admission, so the joiners of one wave share one encoding.
+    func firstState(for peer: PeerIdentity, _ request: TopologyRequest) -> StatePosition? {
+        guard request.last.index == .zero, applied.rawValue > Self.replayLimit,
+            let node = state.nodes[peer.node]
+        else { return nil }
+        return StatePosition(index: LogIndex(node.raftID), offset: 0)
+    }
+
+    /// Reacts to an applied change that adds a node or gives nodes their roles.
+    mutating func formingChanged(
+        by change: ClusterCommand, _ outcome: ApplyOutcome, at now: Instant
+    ) {
+        if case .admitNode(let admission) = change.action {
+            controllers.pendingAdmissions.remove(admission.nonce)
+        }
+        guard raft.isLeader, outcome == .changed else { return }
+        // The next step waits for these nodes, and gossip would take a second to reach them all.
+        switch change.action {
+        case .admitNode(let admission): noteMixedHosts(admission)
+        case .replicate(let node, let shard, _):
+            inform(node, at: now)
+            if let primary = state.shards[shard]?.primary { inform(primary, at: now) }
+        case .assignSlots(let assignments):
+            for primary in assignments.compactMap({ state.shards[$0.shard]?.primary }) {
+                inform(primary, at: now)
+            }
+        default: break
+        }
+    }
+
     /// Reports a mix of loopback and other addresses. Nodes on one machine reach each other at both
     /// kinds, but clients on other machines do not.
-    mutating func noteMixedHosts(_ admission: NodeAdmission) {
-        guard raft.isLeader, admission.address.isLoopback != local.address.isLoopback else {
+    private mutating func noteMixedHosts(_ admission: NodeAdmission) {
+        guard admission.address.isLoopback != local.address.isLoopback else {
             return
         }
         outbox.log(.hostsMixed(admission.id, admission.address))

@@ -9,8 +9,8 @@
 //   3) seal        The joiner commits *sealed (target, contact, nonce)* in its own log and stops
 //                  serving.
 //   4) join        It requests admission from the contact, or from another known member.
-//   5) admit       The target commits ``ClusterCommand/admitNode(_:)`` with the joiner's slots. The
-//                  node is now listed as *arriving*.
+//   5) admit       The target commits ``ClusterCommand/admitNode(_:)`` with the joiner's slots and
+//                  its ``NodeProfile``. The node is now listed as *arriving*.
 //   6) adopt       The joiner records its new identity and begins an empty log under it.
 //   7) arrive      As a member it commits ``ClusterCommand/arriveNode(_:nonce:)``.
 //
@@ -213,11 +213,21 @@ extension ClusterEngine {
         case .ask(let contact):
             let request = local.nextRequestID()
             joiner.asked(as: request, at: now)
-            let admission = NodeAdmission(
+            var admission = NodeAdmission(
                 id: node.id, address: local.address, slots: state.slots(servedBy: node.id),
                 nonce: seal.nonce)
+            admission.profile = profile
             outbox.ask(.join(admission, into: seal.target), as: request, to: contact)
         }
+    }
+
+    private var profile: NodeProfile {
+        var profile = NodeProfile(boot: local.boot, place: local.place)
+        profile.zone = settings.zone
+        profile.hostLabel = settings.hostLabel
+        profile.clientAddress = settings.clientAddress
+        profile.tls = settings.tlsPorts
+        return profile
     }
 
     /// A node of another cluster refuses a request.

@@ -26,10 +26,17 @@ extension ClusterEngine {
                 let missing = ClusterError.notReached(bus: meeting.target.bus, .unanswered)
                 let error = meeting.lastRefusal ?? (guide.isLeaderMissing ? .noLeader : missing)
                 endMeeting(meeting.id, .failure(error))
-            } else if meeting.askedAt.advanced(by: settings.retryInterval) <= now {
+            } else if meeting.askedAt.advanced(by: retryInterval(of: meeting)) <= now {
                 introduceSelf(in: meeting, at: now)
             }
         }
+    }
+
+    /// A node that has answered is busy with its join, or slow. It is asked less and less often.
+    private func retryInterval(of meeting: Meeting) -> Duration {
+        guard meeting.peer != nil else { return settings.retryInterval }
+        let age = settings.joinTimeout - meeting.askedAt.duration(to: meeting.deadline)
+        return settings.retryInterval(after: age)
     }
 
     private mutating func introduceSelf(in meeting: Meeting, at now: Instant) {
@@ -84,8 +91,16 @@ extension ClusterEngine {
 
     // MARK: Ending
 
+    /// Ends the meetings that the latest entries have completed. There may be hundreds, so an input
+    /// that applies nothing checks none.
+    mutating func checkMeetings() {
+        guard meetings.checkedAt != applied.rawValue else { return }
+        meetings.checkedAt = applied.rawValue
+        for meeting in meetings { checkMeeting(meeting) }
+    }
+
     /// Ends the meeting if both nodes are in one cluster now.
-    mutating func checkMeeting(_ meeting: Meeting) {
+    private mutating func checkMeeting(_ meeting: Meeting) {
         let outcome = meeting.outcome(in: state, of: peerIdentity) { addresses.isOnDisk($0) }
         if let outcome { endMeeting(meeting.id, outcome) }
     }

@@ -87,7 +87,8 @@ struct Joiner: Sendable {
         takeUp(seal, at: now)
         if since.advanced(by: settings.sealTimeout) <= now { return .giveUp }
         let isFirst = lastAsked == .zero
-        guard isFirst || lastAsked.advanced(by: settings.retryInterval) <= now else { return nil }
+        let pause = isFirst ? .zero : settings.retryInterval(after: since.duration(to: lastAsked))
+        guard lastAsked.advanced(by: pause) <= now else { return nil }
         if !isFirst { rotate() }
         return .ask(contacts.first ?? seal.contact)
     }

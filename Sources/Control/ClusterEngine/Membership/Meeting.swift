@@ -96,6 +96,8 @@ struct Meeting: Identifiable, Sendable {
 /// The pending attempts to join with other nodes, ordered by id.
 struct MeetingBook: Sendable {
     private var meetings = OrderedTable<Meeting>()
+    /// The applied index at which all meetings were last checked for their end.
+    var checkedAt: Revision?
 
     subscript(id: UInt64) -> Meeting? { meetings[id] }
 
@@ -121,7 +123,10 @@ struct MeetingBook: Sendable {
 
     /// Resets `begunAt` after this node has changed its cluster, because indices of the old log
     /// have no meaning in the new one.
-    mutating func clusterChanged() { meetings.updateAll { $0.begunAt = .max } }
+    mutating func clusterChanged() {
+        meetings.updateAll { $0.begunAt = .max }
+        checkedAt = nil
+    }
 
     mutating func removeAll(of job: JobID) { meetings.removeAll { $0.job == job } }
 }

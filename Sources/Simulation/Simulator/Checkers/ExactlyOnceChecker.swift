@@ -1,5 +1,6 @@
 // A change that is proposed more than once is applied once, and the caller gets the result of that
-// entry. The checker reads stamps from the log, and results from the state.
+// entry. That also holds for each change of an entry that several share. The checker reads stamps
+// from the log, and results from the state.
 
 import ClusterEngine
 import EmberCluster
@@ -19,9 +20,9 @@ final class ExactlyOnceChecker: Checker {
 
     /// The entry that was to make each change. A log that has lost it makes the change anew.
     private var makers: [Proposal: [(index: LogIndex, timeline: Timeline)]] = [:]
-    /// The content of those entries.
-    private var changes: [LogID: (proposal: Proposal, change: ClusterCommand)] = [:]
-    /// Entries that repeat a change which has its entry.
+    /// The changes that those entries make, with their stamps.
+    private var changes: [LogID: [(proposal: Proposal, stamped: ClusterCommand)]] = [:]
+    /// Entries that only repeat changes which have their entries.
     private var copies: [LogID: LogIndex] = [:]
     private var collected: [LogName: LogIndex] = [:]
     private var applied: [Int: Applied] = [:]
@@ -60,7 +61,7 @@ final class ExactlyOnceChecker: Checker {
     }
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
-        guard case .answer(let id, .success(.applied(_, let revision))) = action,
+        guard case .answer(let id, .success(.applied(let outcome, let revision))) = action,
             let process = node.process,
             let call = process.calls[id]?.call
         else { return }
@@ -73,19 +74,29 @@ final class ExactlyOnceChecker: Checker {
                 && logID.index <= entries.through
         }
         if isFolded { return }
-        guard let (proposal, change) = changes[logID], change == call.command,
-            proposal.client == process.engine.proposalClient
-        else {
+        let own = (changes[logID] ?? []).filter {
+            $0.stamped.change == call.command && $0.proposal.client == process.engine.proposalClient
+        }
+        guard !own.isEmpty else {
             return world.fail(
                 .proposalNotExactlyOnce,
                 "\(world.describe(node)) answers call \(id.rawValue) with \(logID.index), which is "
                     + "not the entry that made its change")
         }
-        if !acknowledged.insert(proposal).inserted {
-            world.fail(
+        guard let made = own.first(where: { !acknowledged.contains($0.proposal) }) else {
+            return world.fail(
                 .proposalNotExactlyOnce,
                 "\(world.describe(node)) answers for the change of \(logID.index) twice")
         }
+        acknowledged.insert(made.proposal)
+        // Equal changes in one entry cannot be told apart.
+        guard own.count == 1, !node.isMisled, changes[logID]?.count != 1,
+            let record = made.stamped.stamp.flatMap(process.engine.state.proposals.record),
+            record.outcome != outcome
+        else { return }
+        world.fail(
+            .proposalNotExactlyOnce,
+            "\(world.describe(node)) answers with the outcome of another part of \(logID.index)")
     }
 
     /// Reads the log from where it was last read. The first node that applies an entry is checked
@@ -97,20 +108,36 @@ final class ExactlyOnceChecker: Checker {
         guard last > known else { return }
         collected[log] = last
         for entry in process.engine.logEntries(from: known.next, through: last) {
-            guard case .command(let command) = entry.payload, let stamp = command.stamp else {
-                continue
-            }
+            guard case .command(let command) = entry.payload else { continue }
             let logID = LogID(cluster: cluster, index: entry.index)
-            let proposal = Proposal(
-                cluster: cluster, client: stamp.client, sequence: stamp.sequence)
-            let maker = makers[proposal]?.first {
-                world.recovery.keeps($0.index, of: $0.timeline, in: log.timeline)
+            var made: [(proposal: Proposal, stamped: ClusterCommand)] = []
+            var repeated: LogIndex?
+            for part in command.parts {
+                guard let stamp = part.stamp else { continue }
+                let proposal = Proposal(
+                    cluster: cluster, client: stamp.client, sequence: stamp.sequence)
+                let maker = makers[proposal]?.first {
+                    world.recovery.keeps($0.index, of: $0.timeline, in: log.timeline)
+                }
+                guard let maker else {
+                    makers[proposal, default: []].append((entry.index, log.timeline))
+                    made.append((proposal, part))
+                    continue
+                }
+                repeated = maker.index
+                // Other parts may have changed the state, so only its record shows a second making.
+                let record = process.engine.state.proposals.record(of: stamp)
+                if command != part, maker.index < entry.index, record?.index == entry.index.rawValue
+                {
+                    world.fail(
+                        .proposalNotExactlyOnce,
+                        "the change of \(maker.index) is made once more at \(entry.index)")
+                }
             }
-            if let maker {
-                copies[logID] = maker.index
-            } else {
-                makers[proposal, default: []].append((entry.index, log.timeline))
-                changes[logID] = (proposal, command.change)
+            if !made.isEmpty {
+                changes[logID] = made
+            } else if let repeated {
+                copies[logID] = repeated
             }
         }
     }

@@ -52,7 +52,7 @@ final class FloorChecker: Checker {
         }
         guard let former = entry.before.shards[shard.id] else { return nil }
         if former.floor.needsReplica, !shard.floor.needsReplica, state.holdsKeys(shard.id),
-            !mayLowerFloor(entry.command)
+            !mayLowerFloor(of: shard.id, entry)
         {
             return "has lost its floor"
         }
@@ -62,8 +62,13 @@ final class FloorChecker: Checker {
         return nil
     }
 
-    private func mayLowerFloor(_ command: ClusterCommand) -> Bool {
-        switch command.action {
+    private func mayLowerFloor(of shard: ShardID, _ entry: LogReplay.Entry) -> Bool {
+        switch entry.command.action {
+        case .batch(let parts):
+            parts.contains { part in
+                guard case .replicate(let node, _, _) = part.action else { return false }
+                return entry.before.nodes[node]?.shard == shard
+            }
         case .configure, .automate(.specify), .removeNode, .replicate: true
         case .failOver(let failover): failover.account.mode == .unsafe
         default: false

@@ -53,7 +53,7 @@ struct CallBookTests {
         let command = ClusterCommand.admitProcess(process, after: 1)
         book.begin(.change(command), as: 7, for: .engine, at: start)
         #expect(attempt(7, in: &book, with: .here, at: start) != nil)
-        book.proposed(7, at: LogPosition(index: LogIndex(5), term: Term(1)))
+        book.proposed([7], at: LogPosition(index: LogIndex(5), term: Term(1)))
         _ = book.lostLeadership(of: Term(1))
         #expect(book.isEmpty)
         book.begin(.change(command), as: 8, for: .engine, at: start)
@@ -81,7 +81,7 @@ struct CallBookTests {
         var book = book()
         book.begin(.change(change), as: 7, for: caller, at: start)
         _ = attempt(7, in: &book, with: .here, at: start)
-        book.proposed(7, at: LogPosition(index: LogIndex(5), term: Term(1)))
+        book.proposed([7], at: LogPosition(index: LogIndex(5), term: Term(1)))
         let other = LogPosition(index: LogIndex(5), term: Term(2))
         let isUnanswered = book.applied(other, nil, .changed, madeAt: LogIndex(5)).isEmpty
         #expect(isUnanswered)

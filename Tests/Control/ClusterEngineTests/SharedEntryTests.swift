@@ -1,0 +1,117 @@
+@testable import ClusterEngine
+import EmberCluster
+import RaftConsensus
+import Testing
+import WireCodec
+
+/// Nodes that join together share their entries.
+@Suite struct SharedEntryTests {
+    private let zones = (0..<70).map { "zone-\($0 % 3)" }
+
+    private func commands(of cluster: VirtualCluster) -> [ClusterCommand] {
+        let engine = cluster.nodes[0].engine!
+        return engine.logEntries(from: LogIndex(1), through: engine.applied).compactMap {
+            if case .command(let command) = $0.payload { command } else { nil }
+        }
+    }
+
+    private func count(_ name: String, in cluster: VirtualCluster) -> Int {
+        commands(of: cluster).count { $0.name == name }
+    }
+
+    @Test func `a join takes one entry of its own, which has the zone and the process`() throws {
+        let cluster = VirtualCluster.bootstrapped(40, seed: 1, zones: Array(zones.prefix(40)))
+        let state = try #require(cluster.state(0))
+        #expect(count("admit_node", in: cluster) == 39)
+        #expect(count("label_node", in: cluster) == 1, "only the founder reports its zone")
+        #expect(count("admit_process", in: cluster) == 1)
+        #expect(commands(of: cluster).count <= 39 + 20)
+        for index in cluster.nodes.indices {
+            #expect(state.nodes[cluster.id(index)]?.zone == zones[index])
+            #expect(
+                state.processes[cluster.id(index)]?.boot == cluster.nodes[index].engine?.local.boot)
+        }
+    }
+
+    @Test func `a cluster of level 7 gets no batch and no profile`() throws {
+        var settings = EngineSettings.brisk
+        settings.featureLevels = [.seventh]
+        let cluster = VirtualCluster.bootstrapped(
+            6, seed: 2, settings: settings, zones: Array(zones.prefix(6)))
+        #expect(commands(of: cluster).allSatisfy { $0.level == .seventh })
+        #expect(try #require(cluster.state(0)).nodes.allSatisfy { !$0.zone.isEmpty })
+    }
+
+    @Test func `each change of a shared entry has its own outcome`() throws {
+        let cluster = VirtualCluster.bootstrapped(5, seed: 3)
+        cluster.run(for: .seconds(3))
+        let leader = cluster.leaders[0]
+        let shard = try #require(cluster.state(leader)).shards[0].id
+        let unknown = NodeID(high: 1, middle: 2, low: 3)
+        let changes: [ClusterCommand] = [
+            .arriveNode(unknown, nonce: 1), .arriveNode(unknown, nonce: 2),
+            .replicate(unknown, shard, expecting: nil), .formation(.finish(unknown)),
+        ]
+        // The first change begins a pause, in which the others come.
+        let calls = changes.map { cluster.call(leader, .propose($0)) }
+        #expect(cluster.run(for: .seconds(1)) { calls.allSatisfy { cluster.answers[$0] != nil } })
+        let last = try #require(cluster.nodes[leader].engine).applied.rawValue
+        let outcomes: [ApplyOutcome] = [.unchanged, .refused(.unknownNode(unknown)), .unchanged]
+        for (call, outcome) in zip(calls.dropFirst(), outcomes) {
+            #expect(cluster.answers[call] == .success(.applied(outcome, revision: last)))
+        }
+    }
+
+    @Test func `only the leader makes a batch`() {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 4)
+        guard case .failure(.unsupported)? = cluster.answer(1, .propose(.batch([]))) else {
+            Issue.record("a caller's batch was taken")
+            return
+        }
+    }
+
+    @Test func `a joiner that asks again and again is admitted by one entry`() {
+        let cluster = VirtualCluster(nodes: 2, seed: 5)
+        cluster.run(for: .milliseconds(200))
+        cluster.hangDisk(of: 0, for: .milliseconds(1_200))
+        #expect(cluster.meet(1, 0) == .success(.met(cluster.id(0))))
+        #expect(count("admit_node", in: cluster) == 1)
+    }
+
+    @Test func `a new member gets the state in place of a long log`() throws {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 6)
+        cluster.run(for: .seconds(3))
+        for _ in 0..<70 { _ = cluster.change(through: 0) }
+        var entryCount = 0
+        var hasState = false
+        cluster.filter = { message, _ in
+            guard case .reply(_, .topology(let reply)) = message else { return true }
+            switch reply.content {
+            case .entries(_, let entries): entryCount += entries.count
+            case .state: hasState = true
+            }
+            return true
+        }
+        let joiner = cluster.addNode()
+        cluster.run(for: .milliseconds(200))
+        #expect(cluster.meet(joiner, 0) == .success(.met(cluster.id(0))))
+        #expect(hasState)
+        #expect(entryCount < 10)
+        #expect(cluster.run(for: .seconds(2)) { cluster.isAgreed && cluster.holdsLease(joiner) })
+    }
+
+    @Test func `the first change after a quiet time is due at once, and the next ones wait`() {
+        let start = Instant(nanoseconds: 1_000_000_000)
+        var queue = ProposalQueue()
+        #expect(queue.deadline == nil)
+        queue.add(1)
+        #expect(queue.deadline == .zero)
+        #expect(queue.take(nodeCount: 40, at: start) == [1])
+        queue.add(2)
+        queue.add(3)
+        #expect(queue.deadline == start.advanced(by: .milliseconds(40)))
+        #expect(queue.take(nodeCount: 2_000, at: start) == [2, 3])
+        queue.add(4)
+        #expect(queue.deadline == start.advanced(by: .milliseconds(100)))
+    }
+}
