@@ -86,8 +86,11 @@ extension ClusterEngine {
         if guide.watch(isMissing: isLost(at: now), for: leaderTimeout, at: now) {
             outbox.log(.leaderMissing(asked: guide.asked))
         }
+        // An observer names its leader for longer than others, but must be isolated as soon.
+        let isUnsure =
+            knownLeader == nil || isObserver && hasMissedLeader(for: leaderTimeout, at: now)
         guide.isolation.check(
-            mayMissLeader: knownLeader == nil && mayHaveQuorumElsewhere, applied: applied,
+            mayMissLeader: isUnsure && mayHaveQuorumElsewhere, applied: applied,
             timeout: leaderTimeout, at: now)
     }
 

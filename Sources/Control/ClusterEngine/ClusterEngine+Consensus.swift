@@ -30,7 +30,7 @@ extension ClusterEngine {
         for request in batch.snapshotRequests { sendSnapshot(for: request) }
         for member in batch.forgetfulPeers { reportForgetful(member) }
         // Publish the status at once only for these changes. Contact times and the last log index
-        // can wait for the periodic tasks, at most 300 ms.
+        // can wait for the periodic tasks.
         if !batch.committed.isEmpty || !batch.roleChanges.isEmpty || batch.installedSnapshot != nil
         {
             outbox.invalidateView()

@@ -14,7 +14,8 @@ extension ClusterEngine {
 
     private mutating func gossiped(_ action: GossipAction, at now: Instant) {
         switch action {
-        case .send(let packet, let node):
+        case .send(var packet, let node):
+            if packet.body != .gossip { packet.sighting = sighting(at: now) }
             if let address = state.nodes[node]?.address, address != .none {
                 outbox.add(.datagram(packet, to: address))
             }
@@ -50,7 +51,7 @@ extension ClusterEngine {
                 topologyDiffers(from: node, hint, at: now)
             } else {
                 follower.preview.heard(of: hint.revision, at: state.nodes[node]?.address)
-                want(LogIndex(hint.revision), from: state.nodes[node]?.address, at: now)
+                wantGossiped(LogIndex(hint.revision), from: node, at: now)
             }
         case .bootSuperseded(let later): superseded(by: later, at: now)
         case .leaveFinished:

@@ -144,7 +144,7 @@ package struct ClusterEngine: Sendable {
         raft.tick(at: now)
         gossip.tick(at: now)
         probeRoutes(at: now)
-        if clock.isDue(at: now) { runPeriodicTasks(at: now) }
+        if clock.isDue(isLeader: raft.isLeader, at: now) { runPeriodicTasks(at: now) }
         clock.markDirty(at: now)
     }
 
@@ -156,6 +156,7 @@ package struct ClusterEngine: Sendable {
             evidence.streamEnded(at: end, in: shard)
         }
         if !takeMeasurement(packet, at: now) { gossip.receive(packet, at: now) }
+        if let sighting = packet.sighting { sightingHeard(sighting, from: packet.sender, at: now) }
         clock.markDirty(at: now)
     }
 
@@ -333,7 +334,7 @@ package struct ClusterEngine: Sendable {
         // 2) Requests that are due, or that are still without an answer.
         retryCalls(at: now)
         stateMachine.snapshots.forget(isSending: raft.isSendingSnapshot, at: now)
-        guide.forget(isFed: isFed(at: now), after: leaderTimeout, at: now)
+        guide.forget(isFed: isFed(at: now), after: hintLifetime, at: now)
         renewLease(at: now)
         continueJoin(at: now)
         completeRecovery(at: now)
@@ -350,12 +351,24 @@ package struct ClusterEngine: Sendable {
         recordLevel()
         endLateWaits(at: now)
         requestReadmission(at: now)
+        closeIdleStreams(at: now)
         // 5) The leader's work. Only the deadlines that are set from here on count.
+        let isUrged = clock.isUrged
         clock.restart(at: now)
         runControllers(at: now)
         watchLeader(at: now)
-        scheduleNextRun(at: now)
-        outbox.invalidateView()
+        let isBusy = isBusy(at: now)
+        scheduleNextRun(isBusy: isBusy, at: now)
+        refreshView(isForced: isUrged || isBusy || raft.isLeader, at: now)
+    }
+
+    /// A view costs more than all other periodic work, so a quiet node makes few.
+    private mutating func refreshView(isForced: Bool, at now: Instant) {
+        let facts = ViewRefresh.Facts(
+            condition: condition, leader: knownLeader, term: raft.term, last: raft.lastPosition)
+        let isDue = outbox.refresh.isDue(
+            facts, contactDeadline: guide.contact.deadline, isForced: isForced, at: now)
+        if isDue { outbox.invalidateView() }
     }
 
     private mutating func endLateWaits(at now: Instant) {
@@ -364,13 +377,14 @@ package struct ClusterEngine: Sendable {
         if participant.deadline <= now { resumeData(at: now) }
     }
 
-    private mutating func scheduleNextRun(at now: Instant) {
-        let pause = isBusy(at: now) ? EngineClock.busyInterval : EngineClock.idleInterval.upperBound
+    private mutating func scheduleNextRun(isBusy: Bool, at now: Instant) {
+        let pause = isBusy ? EngineClock.busyInterval : EngineClock.idleInterval.upperBound
         clock.wake(by: min(now.advanced(by: pause), participant.deadline, forwards.deadline))
         if isPulling, let due = receivesEntries(at: now) ? learnerFeedEnd : follower.deadline {
             clock.wake(by: due)
         }
         if holder.nextRequest > now { clock.wake(by: holder.nextRequest) }
+        if let due = confirmationDeadline(at: now), due > now { clock.wake(by: due) }
     }
 
     /// Whether some work is pending that only the periodic tasks advance, so that they must run

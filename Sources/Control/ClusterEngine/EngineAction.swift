@@ -13,7 +13,7 @@ package enum EngineAction: Sendable {
     case datagram(GossipPacket, to: NodeAddress)
     /// Close the TCP connections to the address and drop their queued messages. The next message
     /// reconnects at once, whereas after an outage an old connection would wait for the kernel's
-    /// next retransmission.
+    /// next retransmission. The engine also closes idle connections this way.
     case renewStreams(to: NodeAddress)
     /// Save the state as a snapshot, drop the log through the index, then report
     /// ``ClusterEngine/snapshotSaved(_:dropThrough:at:)``.

@@ -3,13 +3,16 @@ import EmberCluster
 /// Time as the engine knows it from its inputs, and the timer of its periodic tasks.
 struct EngineClock: Sendable {
     /// Time between two runs of the periodic tasks while nothing waits. They run after the lower
-    /// bound if the node is awake anyway.
+    /// bound if the node is awake anyway, and after half of it on other nodes than the leader.
+    /// There they are cheap, and so they join each probe and need no wake-up of their own.
     static let idleInterval = Duration.milliseconds(200)...Duration.milliseconds(300)
     /// Time between two runs of the periodic tasks while a call, a job or a failover is pending.
     static let busyInterval = Duration.milliseconds(50)
 
     /// When the periodic tasks must run at the latest.
     private(set) var deadline: Instant
+    /// Whether an input has asked for the next run, instead of a timer.
+    private(set) var isUrged = false
     private var lastRun = Instant.zero
     /// The wall-clock time at the last tick, with the monotonic time of that reading. Timestamps,
     /// such as those of jobs, are derived from it.
@@ -44,18 +47,23 @@ struct EngineClock: Sendable {
 
     // MARK: Timer
 
-    func isDue(at now: Instant) -> Bool {
-        now >= min(deadline, lastRun.advanced(by: Self.idleInterval.lowerBound))
+    func isDue(isLeader: Bool, at now: Instant) -> Bool {
+        let pause = Self.idleInterval.lowerBound
+        return now >= min(deadline, lastRun.advanced(by: isLeader ? pause : pause / 2))
     }
 
     /// The periodic tasks have run, so all earlier deadlines are met.
     mutating func restart(at now: Instant) {
         lastRun = now
         deadline = .distantFuture
+        isUrged = false
     }
 
     /// Makes the periodic tasks run right after the present input.
-    mutating func wake(at now: Instant) { deadline = now }
+    mutating func wake(at now: Instant) {
+        deadline = now
+        isUrged = true
+    }
 
     /// Makes the periodic tasks run at this instant at the latest.
     mutating func wake(by instant: Instant) { deadline = min(deadline, instant) }

@@ -11,11 +11,16 @@ struct Outbox: Sendable {
     /// of date.
     private(set) var isViewStale = true
     private var openCallCount = 0
+    var refresh = ViewRefresh()
     var routes = PeerRoutes()
+    var streams = IdleStreams()
 
     var isEmpty: Bool { actions.isEmpty && !isViewStale }
 
-    mutating func add(_ action: EngineAction) { actions.append(action) }
+    mutating func add(_ action: EngineAction) {
+        if case .message(_, let address) = action { streams.used(address) }
+        actions.append(action)
+    }
 
     mutating func log(_ event: EngineEvent) { add(.log(event)) }
 

@@ -51,6 +51,8 @@ public struct GossipPacket: Hashable, Sendable {
     /// The position at which the replication stream of the sender's shard has ended. It is set only
     /// in the ``GossipCore/deathNotice`` of a primary, and the failure detector does not use it.
     public var streamEnd: StreamPosition?
+    /// What the sender knows of the leader. A packet whose body is `gossip` cannot carry it.
+    package var sighting: LeaderSighting?
 
     /// Creates a packet, for the decoder of a transport. Set ``streamEnd`` afterwards, if the
     /// packet has one.

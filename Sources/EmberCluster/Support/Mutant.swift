@@ -149,6 +149,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case departedWritesDropped = "departed-writes-dropped"
     case switchConfirmedEarly = "switch-confirmed-early"
     case cutOffReplicaReads = "cut-off-replica-reads"
+    case leaseRequestsOutliveRole = "lease-requests-outlive-role"
 
     // Writes that were promised.
     case promiseBroken = "promise-broken"

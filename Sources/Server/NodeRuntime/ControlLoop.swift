@@ -297,6 +297,7 @@ final class ControlLoop: BusReceiver {
         checkHost(at: NodeClock.now())
         clearSecretFailure(at: NodeClock.now())
         probeAnswers.take { engine.threadAnswered($0) }
+        published.checkWaiters(at: NodeClock.now())
         engine.processor(hasRunFor: NodeClock.processTime())
         engine.sampleThreads(at: NodeClock.now(), published.serving.threads.sample)
         input { engine, now in engine.tick(at: now, wallClock: NodeClock.wallMilliseconds()) }

@@ -92,6 +92,22 @@ struct EnvelopeTests {
         #expect(bytes(limit + 1) == nil)
     }
 
+    /// Release 0.8.0 ignores what follows the rumors, except in a packet that only carries rumors.
+    @Test func `a sighting follows the rumors of a probe, and of no other packet`() throws {
+        var draw = Draw(seed: 9)
+        for (name, plain) in draw.packets() {
+            var packet = plain
+            packet.sighting = LeaderSighting(
+                leader: 7, term: 3, committed: 1 << 40, timeline: .max, ageMilliseconds: 1_999,
+                hopCount: 6)
+            #expect(packet.wireBytes.starts(with: plain.wireBytes), "\(name)")
+            let bytes = try #require(GossipDatagram.bytes(cluster: ours, packet))
+            #expect(bytes.count <= plain.byteCountMax, "\(name)")
+            let expected = plain.body == .gossip ? plain : packet
+            #expect(try GossipDatagram.decode(bytes, in: ours) == expected, "\(name)")
+        }
+    }
+
     @Test func `every changed byte and every truncation of a datagram is noticed`() throws {
         var draw = Draw(seed: 4)
         for (name, packet) in draw.packets() {

@@ -23,6 +23,22 @@ extension ClusterEngine {
         if isPlanned { clock.wake(by: follower.notBefore) }
     }
 
+    /// Plans to fetch entries that gossip has announced. An observer that knows the leader asks its
+    /// feeder, because asking the sender would open new connections for each entry.
+    mutating func wantGossiped(_ index: LogIndex, from sender: NodeID, at now: Instant) {
+        let hasFeeder = isObserver && guide.hint != nil
+        want(index, from: hasFeeder ? nil : state.nodes[sender]?.address, at: now)
+    }
+
+    /// The member of the Raft group from which an observer fetches entries. The observers are
+    /// spread over the members, and the leader is spared if there is another one.
+    func feeder(of observer: RaftID) -> RaftID? {
+        let members = raft.configuration.members
+        guard !members.isEmpty else { return nil }
+        let position = Int(observer.rawValue % UInt64(members.count))
+        return members[members[position] == leader ? (position + 1) % members.count : position]
+    }
+
     /// Fetches the entries up to `index` from the leader at once, because a caller on this node
     /// waits for them.
     mutating func catchUp(to index: LogIndex, at now: Instant) {
@@ -71,6 +87,13 @@ extension ClusterEngine {
     private mutating func pullSource() -> NodeAddress? {
         if follower.dispute != nil { return leader.flatMap { address(of: $0) } }
         if let source = follower.source { return source }
+        // The feeder gets a second attempt, because it may apply an entry a moment after others.
+        if isObserver, follower.failureCount < 2, let feeder = feeder(of: local.raftID),
+            addresses.node(of: feeder).flatMap(health(of:)) == .alive,
+            let address = address(of: feeder), outbox.routes.isDirect(address)
+        {
+            return address
+        }
         let members = raft.configuration.members.filter { $0 != local.raftID && $0 != leader }
             .filter { addresses.node(of: $0).flatMap(health(of:))?.isPresent != false }
             .compactMap { address(of: $0) }.filter(outbox.routes.isDirect)
@@ -85,7 +108,7 @@ extension ClusterEngine {
     mutating func followingUnreachable(_ address: NodeAddress, at now: Instant) {
         follower.unreachable(address, at: now)
         if let hint = guide.hint, self.address(of: hint.leader) == address {
-            guide.doubt()
+            guide.doubt(at: now)
             clock.wake(at: now)
         }
     }

@@ -1,16 +1,25 @@
 // How a node finds the leader if it gets no heartbeats from it.
 //
-// A member of the Raft group is *fed*: the leader's heartbeats reach it. Any other node relies on
-// the fed nodes, and asks the members it knows whenever the leader is silent. Each answer also
-// carries the sender's applied index, so that a node keeps up with the log even if it has no lease
-// to renew.
+// A member of the Raft group is *fed*: the leader's heartbeats reach it. Lease grants and gossip
+// confirm the leader to the other nodes (`ClusterEngine+Sightings.swift`). A node without a
+// confirmation asks the members that it knows. Each answer also carries the sender's applied index,
+// so that the node keeps up with the log.
 
-@_spi(Mutants) import EmberCluster
+@_spi(Mutants) package import EmberCluster
 import GossipProtocol
 import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
+    /// Above this number of nodes, a node outside the Raft group asks only ``searchLimit`` members
+    /// at a time. All nodes search together when the leader fails, and must leave the voters time
+    /// for the election.
+    private static let smallClusterLimit = 32
+    private static let searchLimit = 3
+
+    /// Whether this node is outside the Raft group.
+    var isObserver: Bool { !raft.configuration.contains(local.raftID) }
+
     /// Whether the leader itself keeps this node up to date.
     func isFed(at now: Instant) -> Bool {
         guard !local.awaitsReadmission, !isFenced else { return false }
@@ -50,13 +59,15 @@ extension ClusterEngine {
         if isFed(at: now) { return false }
         if raft.configuration.isVoter(local.raftID), raft.leader != nil { return false }
         let confirmed = guide.hint?.confirmedAt ?? .zero
-        return confirmed.advanced(by: leaderTimeout) <= now
+        return confirmed.advanced(by: hintLifetime) <= now
     }
 
-    /// Whether nothing has been heard of a leader for this time, whatever this node's timeouts are.
+    /// Whether nothing has been heard of a leader for this time, however long the lease is. An
+    /// observer waits at least as long as a confirmation may take in a healthy cluster.
     func hasMissedLeader(for duration: Duration, at now: Instant) -> Bool {
         let heard = max(raft.lastHeardLeader ?? .zero, guide.hint?.confirmedAt ?? .zero)
-        return heard.advanced(by: duration) <= now
+        let least = isObserver ? confirmationTimeout + answerTimeout : .zero
+        return heard.advanced(by: max(duration, least)) <= now
     }
 
     // MARK: Standing
@@ -101,10 +112,10 @@ extension ClusterEngine {
         // on, because it may just have been removed from the Raft group, and the leader announces a
         // failover only once.
         guard !isFed(at: now) || learnerFeedEnd != nil else { return }
-        if !isFed(at: now), let leader = standing.leader,
-            guide.named(leader, in: standing.term, at: now)
-        {
-            leaderChanged(to: leader, in: standing.term, at: now)
+        if !isFed(at: now), let leader = standing.leader {
+            var hint = LeaderGuide.Hint(leader: leader, term: standing.term, confirmedAt: now)
+            hint.committed = standing.applied
+            if guide.confirm(hint) { leaderChanged(to: leader, in: standing.term, at: now) }
         }
         // To spare the leader, fetch the entries from other nodes first, unless clients wait.
         let isUrgent = areClientsWaiting
@@ -138,27 +149,35 @@ extension ClusterEngine {
 
     // MARK: Seeking
 
-    /// Without a leader this node asks every voter that its log names. A voter that has a leader
+    /// Without a leader this node asks the voters that its log names. A voter that has a leader
     /// names it, the leader itself learns where this node is, and a node that was removed while it
     /// was away learns that.
     mutating func seekLeader(at now: Instant) {
-        guard isSeeking(at: now) || isForcedSoleVoter else { return }
-        let isVoter = raft.configuration.isVoter(local.raftID)
-        let interval = isVoter ? settings.searchInterval : settings.searchInterval / 3
+        guard isSeeking(at: now) || isForcedSoleVoter else { return askForConfirmation(at: now) }
+        let isSparing = isObserver && state.nodes.count > Self.smallClusterLimit
+        let isPatient =
+            raft.configuration.isVoter(local.raftID)
+            || isSparing && leaseKey == nil && calls.isEmpty
+        let interval = isPatient ? settings.searchInterval : settings.searchInterval / 3
         guard guide.isSearchDue(every: interval, at: now) else { return }
         let members = knownMembers()
-        guide.seek(at: members, at: now)
-        for address in members { outbox.ask(.standing, as: 0, to: address) }
+        let limit = isSparing ? Self.searchLimit : .max
+        for address in guide.seek(among: members, limit: limit, at: now) {
+            outbox.ask(.standing, as: 0, to: address)
+        }
     }
 
-    func isSeeking(at now: Instant) -> Bool {
+    /// Whether this node searches for the leader. No node of a quiet cluster does.
+    package func isSeeking(at now: Instant) -> Bool {
         guard !isFed(at: now) else { return false }
         guard let hint = guide.hint else { return true }
-        if let asked = holder.unansweredSince {
-            return asked.advanced(by: settings.raft.heartbeatInterval * 5 / 2) <= now
-        }
-        return hint.confirmedAt.advanced(by: .seconds(1)) <= now
+        if let asked = holder.unansweredSince { return asked.advanced(by: answerTimeout) <= now }
+        let timeout = isObserver ? confirmationTimeout + answerTimeout : .seconds(1)
+        return hint.confirmedAt.advanced(by: timeout) <= now
     }
+
+    /// How long the leader may take to answer. It may hold a grant back until its next heartbeat.
+    var answerTimeout: Duration { settings.raft.heartbeatInterval * 5 / 2 }
 
     /// The voters, and one other node, in case this node has been away so long that no voter is
     /// left.
@@ -168,6 +187,9 @@ extension ClusterEngine {
         var members = configuration.members
             .filter { $0 != local.raftID && configuration.isVoter($0) }
             .compactMap { address(of: $0) }
+        // Each node begins at another voter, to spread the load.
+        let start = Int(local.raftID.rawValue % UInt64(max(1, members.count)))
+        members = Array(members[start...] + members[..<start])
         if let other = anybody() { members.append(other) }
         return members
     }

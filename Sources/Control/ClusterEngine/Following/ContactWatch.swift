@@ -6,8 +6,8 @@ import RaftConsensus
 ///
 /// A process has no contact when it starts, because it cannot know how long its node was away.
 struct ContactWatch: Sendable {
-    /// The least time without a leader that counts as lost contact. A node outside the Raft group
-    /// asks for the leader only once a second, and an election takes up to two.
+    /// The least time without a leader that counts as lost contact. The sightings that gossip
+    /// carries are up to a second old, and an election takes up to two.
     private static let limitMin = Duration.seconds(3)
 
     /// When contact ends unless this node hears of a leader again; zero before the first contact.

@@ -4,20 +4,35 @@ import RaftConsensus
 /// Tracks who the leader is according to other nodes, for a node that gets no heartbeats from the
 /// leader itself.
 ///
-/// Only nodes that hear the leader name it, so a leader that is gone is soon named by nobody.
+/// Only nodes that hear the leader name it in answers, and gossip says how old its sighting is. So
+/// a leader that is gone is soon named by nobody.
 struct LeaderGuide: Sendable {
     struct Hint: Equatable, Sendable {
         let leader: RaftID
         let term: Term
         fileprivate(set) var confirmedAt: Instant
+        /// The entries up to here were committed at that time.
+        var committed = LogIndex.zero
+        /// How many packets of gossip have carried the confirmation to this node.
+        var hopCount: UInt8 = 0
+
+        init(leader: RaftID, term: Term, confirmedAt: Instant) {
+            self.leader = leader
+            self.term = term
+            self.confirmedAt = confirmedAt
+        }
 
         /// Whether the leader's address has failed since the last confirmation.
         var isDoubted: Bool { confirmedAt == .zero }
     }
 
     private(set) var hint: Hint?
+    /// When the leader's address has last failed.
+    private var doubtedAt = Instant.zero
     /// When this node last asked members for the leader, and which ones.
     private var soughtAt = Instant.zero
+    /// How many members have had their turn in searches that ask only some.
+    private var turnCount = 0
     private(set) var asked: [NodeAddress] = []
     /// Time since when no leader is known; nil while one is known.
     private var missingSince: Instant?
@@ -30,15 +45,16 @@ struct LeaderGuide: Sendable {
     var isolation = IsolationWatch()
     var contact = ContactWatch()
 
-    /// Another node names the leader.
+    /// Another node names the leader. Confirmations may arrive in any order, and the newest counts.
     ///
     /// - Returns: Whether this is another leader than before.
-    mutating func named(_ leader: RaftID, in term: Term, at now: Instant) -> Bool {
+    mutating func confirm(_ new: Hint) -> Bool {
         let known = hint
+        guard new.confirmedAt >= doubtedAt else { return false }
         // The last followers of an older leader may not know better yet.
-        if let known, term < known.term { return false }
-        hint = Hint(leader: leader, term: term, confirmedAt: now)
-        return known?.leader != leader || known?.term != term
+        if let known, (new.term, new.confirmedAt) < (known.term, known.confirmedAt) { return false }
+        hint = new
+        return known?.leader != new.leader || known?.term != new.term
     }
 
     mutating func announced(_ impairments: [Impairment], until end: Instant) {
@@ -54,8 +70,12 @@ struct LeaderGuide: Sendable {
         if isFed || hint.confirmedAt.advanced(by: length) <= now { self.hint = nil }
     }
 
-    /// The leader's address does not answer, so the members are asked again soon.
-    mutating func doubt() { hint?.confirmedAt = .zero }
+    /// The leader's address does not answer, so the members are asked again soon. The sightings
+    /// that gossip still carries are from before, and do not end that search.
+    mutating func doubt(at now: Instant) {
+        hint?.confirmedAt = .zero
+        doubtedAt = now
+    }
 
     // MARK: Seeking
 
@@ -66,11 +86,17 @@ struct LeaderGuide: Sendable {
     /// Makes the next search due at once, because the last one may have been lost.
     mutating func seekSoon() { soughtAt = .zero }
 
-    /// These nodes are asked for the leader now.
-    mutating func seek(at addresses: [NodeAddress], at now: Instant) {
+    /// Begins a round of the search.
+    ///
+    /// - Parameter limit: The most members to ask. The next round goes on with the others.
+    /// - Returns: The members to ask now.
+    mutating func seek(among members: [NodeAddress], limit: Int, at now: Instant) -> [NodeAddress] {
         soughtAt = now
         asked = []
-        for address in addresses where !asked.contains(address) { asked.append(address) }
+        for address in members where !asked.contains(address) { asked.append(address) }
+        guard asked.count > limit else { return asked }
+        defer { turnCount += limit }
+        return (turnCount..<turnCount + limit).map { asked[$0 % asked.count] }
     }
 
     /// Keeps the time since when the leader is missing.

@@ -99,10 +99,16 @@ extension ClusterEngine {
     /// cluster is.
     private var measuredPeers: [NodeID] {
         let partners = ownShard.map { $0.primary == local.id ? $0.replicas : [$0.primary] } ?? []
-        let others = state.nodes.map(\.id).filter { !partners.contains($0) }
-        let ring = others.filter { $0 > local.id } + others.filter { $0 < local.id }
-        let present = (partners + ring).filter { gossip.health(of: $0)?.isPresent == true }
-        return Array(present.prefix(HealthReport.linkLimit))
+        func isPresent(_ node: NodeID) -> Bool { gossip.health(of: node)?.isPresent == true }
+        var peers = Array(partners.filter(isPresent).prefix(HealthReport.linkLimit))
+        let nodes = state.nodes
+        let start = nodes.partitioningIndex { $0.id > local.id }
+        for step in nodes.indices {
+            if peers.count == HealthReport.linkLimit { break }
+            let node = nodes[(start + step) % nodes.count].id
+            if node != local.id, !partners.contains(node), isPresent(node) { peers.append(node) }
+        }
+        return peers
     }
 
     /// Notes the answer to a ping, and answers an extra ping.

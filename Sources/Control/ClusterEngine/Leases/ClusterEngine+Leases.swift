@@ -83,8 +83,14 @@ extension ClusterEngine {
     }
 
     mutating func renewLease(at now: Instant) {
+        guard let key = leaseKey else {
+            // Nobody answers the last requests of a former primary. If it went on waiting for
+            // them, it would search for the leader for as long as it is a replica.
+            if Mutant.leaseRequestsOutliveRole.isPlanted { return }
+            return holder.release()
+        }
         guard !dataPath.isLoading, !local.awaitsReadmission, !isFenced, !participant.isPaused,
-            let key = leaseKey, holder.isRequestDue(for: key, at: now),
+            holder.isRequestDue(for: key, at: now),
             let leader, let shard = state.shards[key.shard]
         else { return }
         // If clients are waiting for this node's slow disk, let the lease expire, because a replica

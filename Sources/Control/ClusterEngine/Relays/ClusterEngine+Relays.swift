@@ -46,23 +46,23 @@ extension ClusterEngine {
     }
 
     /// The members to try as relays in this round of a search. The Raft group comes first, because
-    /// all nodes have connections to it anyway. Each round continues where the last one stopped, so
-    /// every member is tried in the end. Each node begins at a different member, to spread the
+    /// its members have connections to each other. Each round continues where the last one stopped,
+    /// so every member is tried in the end. Each node begins at a different member, to spread the
     /// load.
     private func relayCandidates(to target: ClusterNode, search: Int) -> [NodeAddress] {
-        let usable = routableMembers.filter {
-            $0.id != local.id && $0.address != target.address && $0.address != .none
-                && gossip.health(of: $0.id)?.isPresent != false
-                && outbox.routes.isDirect($0.address)
-        }
         let group = raft.configuration
-        func rotated(_ nodes: [ClusterNode]) -> [ClusterNode] {
+        func usable(inGroup: Bool) -> [ClusterNode] {
+            let nodes = routableMembers.filter {
+                group.contains(RaftID($0.raftID)) == inGroup && $0.id != local.id
+                    && $0.address != target.address && $0.address != .none
+                    && gossip.health(of: $0.id)?.isPresent != false
+                    && outbox.routes.isDirect($0.address)
+            }
             let start = Int(local.raftID.rawValue % UInt64(max(1, nodes.count)))
             return Array(nodes[start...] + nodes[..<start])
         }
-        let ordered =
-            rotated(usable.filter { group.contains(RaftID($0.raftID)) })
-            + rotated(usable.filter { !group.contains(RaftID($0.raftID)) })
+        var ordered = usable(inGroup: true)
+        if ordered.count < (search + 1) * relaysPerSearch { ordered += usable(inGroup: false) }
         return (0..<min(relaysPerSearch, ordered.count)).map {
             ordered[(search * relaysPerSearch + $0) % ordered.count].address
         }

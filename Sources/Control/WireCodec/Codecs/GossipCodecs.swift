@@ -72,6 +72,29 @@ extension GossipRumor: WireCodable {
     }
 }
 
+extension LeaderSighting: WireCodable {
+    /// A full packet has room for this, because `GossipPacket.headerByteCountMax` and the limit of
+    /// a datagram leave more than that unused.
+    fileprivate static let wireByteCount = 31
+
+    package func encode(into writer: inout WireWriter) {
+        writer.uint64(leader)
+        writer.uint64(term)
+        writer.uint64(committed)
+        writer.uint32(timeline)
+        writer.uint16(ageMilliseconds)
+        writer.uint8(hopCount)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            leader: try reader.fixedCounter("leader"), term: try reader.fixedCounter("term"),
+            committed: try reader.fixedCounter("committed"),
+            timeline: try reader.uint32("timeline"), ageMilliseconds: try reader.uint16("age"),
+            hopCount: try reader.uint8("hop count"))
+    }
+}
+
 extension GossipPacket: WireCodable {
     private enum Kind: UInt8 {
         case ping = 0
@@ -97,6 +120,7 @@ extension GossipPacket: WireCodable {
         }
         writer.uint8(UInt8(rumors.count))
         for rumor in rumors { writer.value(rumor) }
+        if body != .gossip, let sighting { writer.value(sighting) }
         guard body == .gossip, let streamEnd else { return }
         writer.uint64(streamEnd.history)
         writer.uint64(streamEnd.offset)
@@ -118,6 +142,9 @@ extension GossipPacket: WireCodable {
         for _ in 0..<count { rumors.append(try reader.value()) }
         self.init(
             sender: sender, boot: boot, topologyHint: hint, body: body, rumors: rumors)
+        if body != .gossip, reader.remaining >= LeaderSighting.wireByteCount {
+            sighting = try reader.value(as: LeaderSighting.self)
+        }
         guard body == .gossip, reader.remaining >= 16 else { return }
         streamEnd = StreamPosition(
             history: try reader.fixedCounter("history"), offset: try reader.fixedCounter("offset"))

@@ -13,10 +13,6 @@ import WireCodec
 ///
 /// Confined to the control event loop after ``bind(host:port:receiver:)``.
 final class Bus {
-    /// Streams that are unused for this long are closed. There are few peers, but there may be many
-    /// unknown senders.
-    private static let idleLimit = TimeAmount.minutes(1)
-
     /// Messages between clusters have their own stream. Otherwise a new node at the address of a
     /// dead member would end them too, when it ends the streams that are meant for that member.
     private struct StreamKey: Hashable {
@@ -229,7 +225,6 @@ final class Bus {
     private func stream(to address: NodeAddress, for kind: FrameKind) -> PeerStream {
         let key = StreamKey(host: address.host, port: address.busPort, kind: kind)
         if let stream = streams[key] { return stream }
-        closeIdleStreams()
         let stream = PeerStream(
             loop: loop, host: address.host, port: Int(address.busPort), guard: `guard`,
             names: names, broke: { [weak self] in self?.broke(address, $0) })
@@ -247,13 +242,17 @@ final class Bus {
         unreachable(address, failure ?? .closed)
     }
 
-    private func closeIdleStreams() {
-        let limit = NIODeadline.now() - Self.idleLimit
-        closeStreams { $1.lastUse < limit }
-    }
-
     private func closeStreams(where isUnwanted: (StreamKey, PeerStream) -> Bool) {
         for (key, stream) in streams where isUnwanted(key, stream) {
+            stream.close()
+            streams[key] = nil
+        }
+    }
+
+    private func closeStreams(to address: NodeAddress, where isUnwanted: (PeerStream) -> Bool) {
+        for kind in [FrameKind.message, .join] {
+            let key = StreamKey(host: address.host, port: address.busPort, kind: kind)
+            guard let stream = streams[key], isUnwanted(stream) else { continue }
             stream.close()
             streams[key] = nil
         }
@@ -262,7 +261,7 @@ final class Bus {
     /// Closes the streams to the address and drops the messages on them. The next message opens a
     /// new stream at once.
     func renewStreams(to address: NodeAddress) {
-        closeStreams { key, _ in key.host == address.host && key.port == address.busPort }
+        closeStreams(to: address) { _ in true }
     }
 
     /// A peer has just reached this node, so it is probably reachable too. Streams to it retry
@@ -271,9 +270,7 @@ final class Bus {
         troubles.heard(from: address)
         // It may have been started at another IP address.
         names.doubt(address.host)
-        closeStreams { key, stream in
-            key.host == address.host && key.port == address.busPort && stream.isWaiting
-        }
+        closeStreams(to: address) { $0.isWaiting }
     }
 
     // MARK: Closing

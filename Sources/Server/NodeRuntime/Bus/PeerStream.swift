@@ -61,8 +61,6 @@ final class PeerStream {
     private var pause = PeerStream.pauseMin
     private var rejectionCount = 0
     private(set) var isClosed = false
-    /// When it was last used; streams to non-members are closed after a while.
-    private(set) var lastUse = NIODeadline.now()
 
     init(
         loop: any EventLoop, host: String, port: Int, guard: BusGuard, names: HostNames,
@@ -79,7 +77,6 @@ final class PeerStream {
     /// - Parameter hello: What a new connection begins with.
     /// - Returns: Whether the frame was accepted. It may still be lost.
     func send(_ frame: [UInt8], hello: () -> [UInt8]) -> Bool {
-        lastUse = .now()
         switch state {
         case .open(let channel, _):
             guard hasRoom(for: frame, on: channel) else { return false }

@@ -19,6 +19,8 @@ package protocol Checker: AnyObject {
     /// A message is about to be taken in.
     func received(
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World)
+    /// A datagram is about to be taken in.
+    func received(_ packet: GossipPacket, by node: SimNode, in world: World)
     /// A message could not be read, so its stream ends.
     func refused(_ error: WireError, by node: SimNode, in world: World)
     /// The node's process has died, and its witness reports that to this receiver.
@@ -86,6 +88,7 @@ extension Checker {
     package func received(
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World
     ) {}
+    package func received(_ packet: GossipPacket, by node: SimNode, in world: World) {}
     package func refused(_ error: WireError, by node: SimNode, in world: World) {}
     package func deathReported(
         _ deathNotice: GossipPacket, to receiver: NodeAddress, byWitnessOf node: SimNode,

@@ -2,6 +2,7 @@ import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
+import GossipProtocol
 import RaftConsensus
 import WireCodec
 
@@ -13,11 +14,24 @@ final class ContactChecker: Checker {
 
     /// When each node has last received a message from another one, by its number.
     private var heardTimes: [Int: Int64] = [:]
+    /// The same times, by the nodes' ids.
+    private var timesByID: [NodeID: Int64] = [:]
 
     func received(
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World
     ) {
-        heardTimes[node.index] = world.time
+        note(world.time, at: node)
+    }
+
+    /// A sighting of the leader passes on the contact that its sender has, and adds none.
+    func received(_ packet: GossipPacket, by node: SimNode, in world: World) {
+        guard packet.sighting != nil, let time = timesByID[packet.sender] else { return }
+        note(max(time, heardTimes[node.index, default: 0]), at: node)
+    }
+
+    private func note(_ time: Int64, at node: SimNode) {
+        heardTimes[node.index] = time
+        if let id = node.process?.identity.node { timesByID[id] = time }
     }
 
     /// The only voter is a quorum by itself.
@@ -25,7 +39,7 @@ final class ContactChecker: Checker {
         guard let raft = node.process?.published.view.raft, raft.role == .leader,
             raft.members.count(where: \.isVoter) == 1
         else { return }
-        heardTimes[node.index] = world.time
+        note(world.time, at: node)
     }
 
     func executed(

@@ -13,6 +13,8 @@ package enum Rule: String, Sendable {
     case notConverged
     /// A healed cluster keeps electing or committing although nobody asks for anything.
     case neverIdle
+    /// A node of a healed and quiet cluster keeps searching for its leader.
+    case endlessSearch
     /// The run reaches its limit of events, as a livelock does.
     case tooManyEvents
     /// A node cannot start from a disk that no fault has damaged.

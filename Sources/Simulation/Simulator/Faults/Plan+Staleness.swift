@@ -63,4 +63,30 @@ extension Plan {
         plan.faultDuration = 19_000_000_000
         return plan
     }
+
+    /// The members of the first shard leave the Raft group, and so rely on gossip. Its primary is
+    /// cut off until it is replaced. Later some members are on an island, where they hear only each
+    /// other, or the leader fails.
+    static func observers(_ random: inout SplitMix64) -> Plan {
+        var plan = replicated(&random)
+        // The first two spares are the replicas of the first node.
+        let shard = [0] + (plan.nodeCount..<plan.nodeCount + min(2, plan.spareCount))
+        for node in shard { plan.schedule.add(Fault(at: 0, .voting(node, .never))) }
+        let everybody: UInt64 = 1 << UInt64(plan.nodeCount + plan.spareCount) - 1
+        plan.schedule.add(Fault(at: 3_000_000_000, .split(1, everybody & ~1), for: 4_000_000_000))
+        let moment = Int64(8_000 + random.below(2_000)) * 1_000_000
+        if random.chance(500) {
+            let island = shard.suffix(1 + random.below(3)).reduce(0 as UInt64) { $0 | 1 << $1 }
+            plan.schedule.add(
+                Fault(at: moment, .split(island, everybody & ~island), for: 14_000_000_000))
+            plan.faultDuration = 25_000_000_000
+        } else {
+            let voter = 1 + random.below(plan.nodeCount - 1)
+            plan.schedule.add(Fault(at: moment - 1_000_000_000, .transfer(voter)))
+            let failure: Fault.Action = random.chance(500) ? .crash(voter) : .pause(voter)
+            plan.schedule.add(Fault(at: moment, failure, for: 4_000_000_000))
+            plan.faultDuration = 15_000_000_000
+        }
+        return plan
+    }
 }

@@ -38,6 +38,7 @@ extension World {
             counters.refusals += 1
             return
         }
+        for checker in checkers { checker.received(packet, by: node, in: self) }
         input(node) { engine, now in engine.receive(packet, at: now) }
     }
 }

@@ -205,6 +205,7 @@ extension World {
 
     func tick(_ node: SimNode) {
         sampleThreads(of: node)
+        node.process?.published.checkWaiters(at: node.clock.now(at: time))
         let milliseconds = node.clock.wallMilliseconds(at: time)
         input(node) { engine, now in engine.tick(at: now, wallClock: milliseconds) }
     }

@@ -85,6 +85,9 @@ extension Scenario {
         Scenario(
             "cut-off-replicas", "replicas are cut off for long, and restart",
             draw: Plan.cutOffReplicas),
+        Scenario(
+            "observers", "a shard outside the Raft group loses its primary, and is cut off",
+            draw: Plan.observers),
         Scenario("broken-copies", "a second failure while a replica is copied") { random in
             var plan = Plan.keepingKeys(&random)
             plan.addInterruptedCopies(&random)

@@ -19,6 +19,7 @@ extension World {
         releaseRemovedFounders()
         isWorkloadOver = true
         expectFormedCluster()
+        expectNoSearch()
         if violation == nil { for checker in checkers { checker.finished(in: self) } }
         close()
     }

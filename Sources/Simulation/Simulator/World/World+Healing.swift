@@ -2,6 +2,7 @@
 // This is checked when all members agree and no client asks for anything any more.
 
 import ClusterEngine
+import ClusterService
 import EmberCluster
 import GossipProtocol
 import RaftConsensus
@@ -51,6 +52,32 @@ extension World {
             if self.pulse != pulse {
                 pulse = self.pulse
                 since = time
+            }
+        }
+        expectNoSearch()
+    }
+
+    /// A second passes in which no member of a cluster with a leader searches for it. Call this
+    /// when all is healed and no client asks for anything.
+    func expectNoSearch() {
+        var since = time
+        let end = time + 10_000_000_000
+        while violation == nil, time - since < 1_000_000_000 {
+            run(for: 50_000_000)
+            guard let seeker else { continue }
+            since = time
+            if time >= end { fail(.endlessSearch, "n\(seeker.index) still searches after 10 s") }
+        }
+    }
+
+    private var seeker: SimNode? {
+        nodes.first { node in
+            guard let process = node.process,
+                process.engine.isSeeking(at: node.clock.now(at: time))
+            else { return false }
+            return nodes.compactMap(\.process).contains {
+                $0.summary.isLeader && $0.identity.cluster == process.identity.cluster
+                    && $0.published.view.state.nodes[process.identity.node] != nil
             }
         }
     }

@@ -37,6 +37,7 @@ extension World {
         if !rest.isEmpty, violation == nil {
             fail(.meetingNotConverged, "converged, and then: \(rest)")
         }
+        expectNoSearch()
         if violation == nil { for checker in checkers { checker.finished(in: self) } }
         close()
     }

@@ -116,6 +116,7 @@ enum MutantPlan {
         case .lastReplicaEvicted, .lostReplicaAwaited: ["dying-hosts"]
         case .switchConfirmedEarly: ["lagging-switch"]
         case .cutOffReplicaReads: ["cut-off-replicas"]
+        case .leaseRequestsOutliveRole: ["observers"]
         case .floorIgnored, .floorNotEnforced, .absentReplicaPassedOver: ["lost-machines"]
         case .departedWritesDropped: ["late-returns"]
         case .oldHashReported, .pausedStillServes, .attemptsMix: ["slot-moves"]
