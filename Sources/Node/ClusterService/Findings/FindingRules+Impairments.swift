@@ -59,7 +59,7 @@ extension FindingRules {
             return nil
         }
         guard state.shapingSpec != nil else {
-            let commands = replicaOffer(to: shard, among: spareOffers).commands
+            let commands = replicaOffer(to: shard).commands
             return ("add another replica to the shard and then remove this node", commands)
         }
         if state.nodes[node]?.isLeaving == true {

@@ -13,7 +13,7 @@ extension FindingRules {
         let health = view.health(of: node.id)
         guard health != .alive else { return nil }
         let word = health == .suspect ? "suspect" : health == .dead ? "dead" : "stopped"
-        let maintenance = state.nodesUnderMaintenance[node.id]
+        let maintenance = grants[node.id]
         let evidence =
             "\(name(node.id)) is \(word)"
             + (maintenance == nil ? "" : " during a maintenance window")
@@ -44,7 +44,7 @@ extension FindingRules {
         guard let shard = state.shards[node.shard] else {
             return ("the node does not belong to a shard", .empty)
         }
-        let hasSlots = !state.slots.slots(of: shard.id).isEmpty
+        let hasSlots = state.slots.hasSlots(shard.id)
         if hasSlots, shard.replicas.isEmpty {
             return (
                 "the node holds the only copy of its keys, so the cluster cannot replace it", .empty

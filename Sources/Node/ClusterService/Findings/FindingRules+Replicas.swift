@@ -7,10 +7,9 @@ import GossipProtocol
 extension FindingRules {
     var replicasMissing: [Finding] {
         guard !summary.shardsLackingReplicas.isEmpty else { return [] }
-        let offers = spareOffers
         let standard = state.shapingSpec == nil ? "other shards have" : "the spec requires"
         return summary.shardsLackingReplicas.compactMap { state.shards[$0] }.map { shard in
-            let offer = replicaOffer(to: shard, among: offers)
+            let offer = replicaOffer(to: shard)
             let count = shard.replicas.count
             let own = count == 0 ? "no replica" : count == 1 ? "1 replica" : "\(count) replicas"
             return Finding(
@@ -34,7 +33,6 @@ extension FindingRules {
                 remedy: "raise replicas_per_shard in the spec", .only(.showSpec))
             return [finding.lowered(to: .info, if: true)]
         }
-        let offers = spareOffers
         return servingShards.compactMap { shard -> Finding? in
             let preview = FailoverPreview(shard, in: view)
             guard preview.successor == nil else { return nil }
@@ -53,7 +51,7 @@ extension FindingRules {
                         """,
                     .only(.allowPromotion(barred.node)))
             }
-            let offer = replicaOffer(to: shard, among: offers)
+            let offer = replicaOffer(to: shard)
             let finding = Finding(
                 .noPromotableReplica, of: subject, evidence,
                 remedy: reasons.isEmpty
@@ -110,30 +108,28 @@ extension FindingRules {
         return attributed(finding, toMaintenanceOf: id)
     }
 
-    /// Suggests a spare node for each shard that needs a replica, while spares are available.
-    var spareOffers: [ShardID: NodeID] {
-        let serving = servingShards
-        var spares = spareNodes(besides: serving)
-        var offers: [ShardID: NodeID] = [:]
+    /// Computes ``spareOffers``.
+    func offerSpares() -> [ShardID: NodeID] {
         var table = SiteTable()
-        for shard in serving where !spares.isEmpty {
+        var spares = spareNodes.map { (id: $0.id, site: table.site(of: $0)) }
+        var offers: [ShardID: NodeID] = [:]
+        let lacking = Set(summary.shardsLackingReplicas)
+        for shard in servingShards where !spares.isEmpty {
             guard
-                summary.shardsLackingReplicas.contains(shard.id)
+                lacking.contains(shard.id)
                     || shard.replicas.contains(where: { state.impairments[$0] != nil })
                     || FailoverPreview(shard, in: view).successor == nil
             else { continue }
             let primary = state.nodes[shard.primary].map { [table.site(of: $0)] } ?? []
-            let apart = spares.firstIndex { table.site(of: $0).overlap(with: primary).domain == 0 }
+            let apart = spares.firstIndex { $0.site.overlap(with: primary).domain == 0 }
             offers[shard.id] = spares.remove(at: apart ?? 0).id
         }
         return offers
     }
 
     /// The advice on how to give the shard another replica.
-    func replicaOffer(
-        to shard: Shard, among offers: [ShardID: NodeID]
-    ) -> (remedy: String, commands: Finding.Commands) {
-        let spare = offers[shard.id]
+    func replicaOffer(to shard: Shard) -> (remedy: String, commands: Finding.Commands) {
+        let spare = spareOffers[shard.id]
         if let spec = state.shapingSpec { return replicaOffer(by: spec, hasSpare: spare != nil) }
         let remedy =
             spare.map { "make \(name($0)) a replica of the shard" }
@@ -145,7 +141,7 @@ extension FindingRules {
     /// of the settings, because that would take the floor from all shards for good.
     func floorUnmet(in shard: Shard, _ evidence: String) -> Finding {
         let absent = shard.absentReplicas
-        let offer = replicaOffer(to: shard, among: spareOffers)
+        let offer = replicaOffer(to: shard)
         let removals = absent.map { "'emberctl node remove \($0.short)'" }.joined(
             separator: " and ")
         return Finding(
@@ -196,14 +192,31 @@ extension FindingRules {
         return ("add a spare on another host, or \(move)\(limit)", .only(.addNode))
     }
 
-    func replicasInPrimaryZone(_ shard: Shard) -> [Finding] {
+    var replicasInPrimaryZones: [Finding] {
         // Report nothing if there is a spec, because the autopilot then spreads each shard over the
         // zones or hosts that the spec asks for.
         guard state.shapingSpec == nil else { return [] }
+        var partners: [String: Partner?] = [:]
+        return state.shards.flatMap { shard in
+            replicasInPrimaryZone(shard) { zone in
+                if let known = partners[zone] { return known }
+                let partner = exchangePartner(outside: zone)
+                partners[zone] = .some(partner)
+                return partner
+            }
+        }
+    }
+
+    /// A replica that could trade shards with another, and its present shard.
+    private typealias Partner = (replica: NodeID, shard: Shard)
+
+    private func replicasInPrimaryZone(
+        _ shard: Shard, partnerOutside: (_ zone: String) -> Partner?
+    ) -> [Finding] {
         guard let zone = state.nodes[shard.primary]?.zone, !zone.isEmpty else { return [] }
         let near = shard.replicas.filter { state.nodes[$0]?.zone == zone }
         guard !near.isEmpty else { return [] }
-        let partner = state.requiresReplica(shard) ? nil : exchangePartner(outside: zone)
+        let partner = state.requiresReplica(shard) ? nil : partnerOutside(zone)
         return near.map { replica in
             var remedy = "add a node in another zone as a replica of the shard"
             var commands = attach(nil, to: shard)
@@ -228,7 +241,7 @@ extension FindingRules {
     /// Finds a replica of another shard that could trade shards with a replica in `zone`. That
     /// other shard must have no member in `zone`, so that the swap does not put two of its members
     /// there.
-    private func exchangePartner(outside zone: String) -> (replica: NodeID, shard: Shard)? {
+    private func exchangePartner(outside zone: String) -> Partner? {
         // Offer no swap with a shard whose writes need a replica, because it might refuse them, or
         // lose its floor, until its new replica is in sync.
         for shard in state.shards where !state.requiresReplica(shard) {
@@ -242,15 +255,15 @@ extension FindingRules {
 
     /// The nodes that could become a replica of another shard: primaries without slots or replicas,
     /// and replicas whose shard has enough others in sync.
-    private func spareNodes(besides serving: [Shard]) -> [ClusterNode] {
+    private var spareNodes: [ClusterNode] {
         // A shard that used to own slots which are now unassigned cannot spare its node, because it
         // has the only copy of their keys.
         let formerOwners = state.generations.formerOwners(besides: state.slots).map(\.shard)
-        let owners = Set(serving.map(\.id) + formerOwners)
+        let owners = Set(servingShards.map(\.id) + formerOwners)
+        let idle = state.spares
         return state.shards.flatMap { shard -> [NodeID] in
             guard owners.contains(shard.id) else {
-                let isIdle = shard.replicas.isEmpty && state.migration(to: [shard.id]) == nil
-                return isIdle ? [shard.primary] : []
+                return idle.contains(shard.primary) ? [shard.primary] : []
             }
             let ready = shard.replicas.filter {
                 view.isInSync($0, in: shard) && view.health(of: $0) == .alive

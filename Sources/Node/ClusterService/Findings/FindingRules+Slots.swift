@@ -39,7 +39,7 @@ extension FindingRules {
                     .only(.showChecks(of: view.selfID)))
             ]
         }
-        let sizes = servingShards.map { (id: $0.id, count: state.slots.slots(of: $0.id).count) }
+        let sizes = servingShards.map { (id: $0.id, count: state.slots.count(of: $0.id)) }
         guard let smallest = sizes.min(by: { $0.count < $1.count }) else {
             let remedy = "bootstrap the cluster with a list of all its nodes"
             return [
@@ -70,7 +70,7 @@ extension FindingRules {
         let service = view.service(of: shard)
         guard service != .alive else { return nil }
         let owned =
-            state.hasDatabases ? "the databases" : "\(state.slots.slots(of: shard.id).count) slots"
+            state.hasDatabases ? "the databases" : "\(state.slots.count(of: shard.id)) slots"
         let slots = "\(owned) of shard \(shard.id.short)"
         let subject = "shard:\(shard.id)"
         let primary = name(shard.primary)
@@ -139,7 +139,7 @@ extension FindingRules {
         case .noReplica:
             if shard.floor == .unmet { return floorUnmet(in: shard, evidence) }
             if shard.replicas.isEmpty {
-                let offer = replicaOffer(to: shard, among: spareOffers)
+                let offer = replicaOffer(to: shard)
                 return Finding(
                     .writesRefused, of: "shard:\(id)", evidence,
                     remedy: "\(offer.remedy), or set sync_without_replicas to degrade",

@@ -18,6 +18,10 @@ package struct FindingRules: Sendable {
     /// The granted maintenance of each node that has one.
     let grants: [NodeID: JobID]
     let downtimes: [ClusterView.Downtime]
+    /// The shards that have slots.
+    let servingShards: [Shard]
+    /// A spare node for each shard that needs a replica, while spares are available.
+    private(set) var spareOffers: [ShardID: NodeID] = [:]
     /// The reports of the members, this node's included. Nil if they were not asked.
     package var answers: [ReportAnswer]?
     /// The measurements of the slow members that have answered.
@@ -44,6 +48,8 @@ package struct FindingRules: Sendable {
         self.instant = instant
         grants = view.state.nodesUnderMaintenance
         downtimes = view.downtimes(at: wallTime)
+        servingShards = view.state.shards.filter { view.state.slots.hasSlots($0.id) }
+        spareOffers = offerSpares()
     }
 
     package var all: [Finding] { Finding.Code.allCases.flatMap(findings) }
@@ -87,7 +93,7 @@ package struct FindingRules: Sendable {
         case .noPromotableReplica: noPromotableReplica
         case .replicaBehind: summary.replicasBehind.compactMap(replicaBehind)
         case .copiesOnOneHost: summary.shardsOnOneHost.compactMap(copiesOnOneHost)
-        case .replicaInPrimaryZone: state.shards.flatMap(replicasInPrimaryZone)
+        case .replicaInPrimaryZone: replicasInPrimaryZones
         case .specBlocked: specBlocked
         case .stepsAdvised: stepsAdvised
         case .openSlot: state.openSlots.map(openSlot)
@@ -125,11 +131,6 @@ package struct FindingRules: Sendable {
 
     var state: ClusterState { view.state }
     var cluster: String { "cluster:\(state.id)" }
-
-    var servingShards: [Shard] {
-        let owners = Set(state.slots.runs.map(\.shard))
-        return state.shards.filter { owners.contains($0.id) }
-    }
 
     func name(_ node: NodeID) -> String {
         "node \(node.short)" + (state.address(of: node).map { " at \($0)" } ?? "")
