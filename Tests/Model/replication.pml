@@ -74,7 +74,7 @@ inline replaceInSync(wanted, ignoresFloor) {
 
 // The leader postpones the proposal during an attempt at a failover. It can also refuse to drop the
 // last replica for a while, which is covered because no step is forced to run.
-// Code: ClusterEngine.propose, ClusterState.setInSync
+// Code: ClusterEngine.mayAppend, ClusterState.setInSync
 inline appendInSync() {
     hasRoom && proposal.members && proposal.members != activeSet(newest) && isOfPrimary(newest) &&
         !leader.isDeciding ->
