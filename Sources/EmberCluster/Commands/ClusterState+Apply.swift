@@ -30,12 +30,12 @@ extension ClusterState {
     /// Makes the change, unless its stamp shows that it is a repeat.
     mutating func makeOnce(_ command: ClusterCommand, at index: Revision) -> ApplyOutcome {
         guard let stamp = command.stamp else {
-            defer { endPauses(at: index) }
+            defer { endPauses(after: command, at: index) }
             return make(command, at: index)
         }
         if let verdict = proposals.verdict(on: stamp, at: index) { return verdict }
         let outcome = make(command.change, at: index)
-        endPauses(at: index)
+        endPauses(after: command, at: index)
         proposals.note(stamp, outcome, at: index)
         return outcome
     }

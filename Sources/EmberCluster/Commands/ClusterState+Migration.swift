@@ -68,7 +68,9 @@ extension ClusterState {
                     the operation
                     """))
         }
-        let others = pausedSlots.reduce(SlotSet()) { $0.union($1.move.slots) }
+        // Paused slots belong to their source, so only pauses of the same source can overlap.
+        let others = pausedSlots.filter { $0.move.source == pause.move.source }
+            .reduce(SlotSet()) { $0.union($1.move.slots) }
         if let slot = others.intersection(pause.move.slots).ranges.first?.start {
             return .refused(.notReady("slot \(slot) is being handed over to another shard"))
         }
@@ -114,9 +116,15 @@ extension ClusterState {
 
     /// Abandons each cutover that can no longer complete, so that its slots are served again: its
     /// job has ended or must wait, its slots have left the source, or one of its shards has a new
-    /// primary. Called after each log entry.
-    mutating func endPauses(at index: Revision) {
+    /// primary. Called after each change.
+    mutating func endPauses(after change: ClusterCommand, at index: Revision) {
         guard !pausedSlots.isEmpty else { return }
+        // When a cluster grows, all its shards cut over at once. Their slots are disjoint, so these
+        // hundreds of entries need not check each other's pauses.
+        switch change.action {
+        case .pauseSlots, .moveSlots, .resumeSlots: return
+        default: break
+        }
         let ended = pausedSlots.filter { !isCurrent($0) }
         guard !ended.isEmpty else { return }
         for pause in ended { pausedSlots[pause.id] = nil }
