@@ -12,6 +12,7 @@ import Testing
         /// Per slot the index of its owner in `shards`.
         var model = [Int?](repeating: nil, count: HashSlot.count)
         for step in 0..<15 {
+            let earlier = map
             let slots = draw.int(0...9) == 0 ? .all : draw.slots()
             let owner = draw.int(0...2) == 0 ? nil : draw.int(0...4)
             if let owner { map.assign(slots, to: Self.shards[owner]) } else { map.unassign(slots) }
@@ -19,6 +20,11 @@ import Testing
                 for index in range.start.index...range.end.index { model[index] = owner }
             }
             expect(map, equals: model, "seed \(seed), step \(step)")
+            let changed = SlotRange.all.slots.filter { map.owner(of: $0) != earlier.owner(of: $0) }
+            #expect(Array(map.slots(ownedOtherwiseIn: earlier).slots) == changed)
+            for (range, old, new) in map.changes(since: earlier) {
+                #expect(old == earlier.owner(of: range.end) && new == map.owner(of: range.end))
+            }
         }
     }
 
@@ -52,6 +58,25 @@ import Testing
         }
     }
 
+    @Test func `runs merge and split as single slots change hands`() {
+        var draw = Draw(seed: 1)
+        var map = SlotMap()
+        var model = [Int?](repeating: nil, count: HashSlot.count)
+        for step in 0..<200 {
+            let indexes = (0..<draw.int(1...4)).map { _ in draw.int(0...11) }
+            let slots = SlotSet(indexes.map { range($0, $0) })
+            let owner = draw.int(0...2) == 0 ? nil : draw.int(0...1)
+            if let owner {
+                let new = map.assign(slots, to: Self.shards[owner])
+                #expect(Set(new.slots.map(\.index)) == Set(indexes.filter { model[$0] != owner }))
+            } else {
+                map.unassign(slots)
+            }
+            for index in indexes { model[index] = owner }
+            if step.isMultiple(of: 10) { expect(map, equals: model, "step \(step)") }
+        }
+    }
+
     @Test func `two maps are equal when every slot has the same owner`() {
         let left = Self.shards[0]
         let right = Self.shards[1]
@@ -69,8 +94,7 @@ import Testing
         #expect(SlotMap(allOwnedBy: left).isComplete)
     }
 
-    /// A map names owners by their place in a list, and a former owner's place goes to the next.
-    @Test func `an owner that takes a former owner's place takes nothing else`() {
+    @Test func `a shard that takes all slots of another takes nothing else`() {
         let kept = Self.shards[0]
         let lost = Self.shards[1]
         var map = SlotMap()

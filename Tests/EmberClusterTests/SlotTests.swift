@@ -118,6 +118,20 @@ import Testing
         #expect(set.description == ranges.map(\.description).joined(separator: " "), comment)
     }
 
+    @Test func `sets with the same slots are equal, whatever they held before`() {
+        var shrunk = SlotSet([range(0, 0), range(700, 701), range(16_383, 16_383)])
+        for index in [0, 16_383, 701] { shrunk.remove(slot(index)) }
+        let others = [
+            shrunk, SlotSet.all.intersection(slots(700, 700)),
+            slots(0, 700).subtracting(slots(0, 699)),
+            slots(700, 9_000).symmetricDifference(slots(701, 9_000)),
+        ]
+        #expect(Set(others) == [SlotSet(slot(700))])
+        shrunk.remove(slot(700))
+        #expect(shrunk == SlotSet())
+        #expect(slots(5_000, 5_001).intersection(slots(5_002, 9_000)) == SlotSet())
+    }
+
     @Test func `the ends of the slot space belong to their ranges`() {
         #expect(SlotSet().ranges.isEmpty)
         #expect(SlotSet.all.ranges == [.all])

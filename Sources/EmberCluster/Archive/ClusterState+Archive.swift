@@ -113,9 +113,9 @@ extension ClusterState {
         _ index: Revision
     ) {
         var changed = generations.changes(since: former.generations)
-        for open in former.open.elements + openSlots.elements
-        where former.open[open.slot]?.opening != openSlots[open.slot]?.opening {
-            changed.insert(open.slot)
+        for change in openSlots.changes(since: former.open)
+        where change.old?.opening != change.new?.opening {
+            if let open = change.new ?? change.old { changed.insert(open.slot) }
         }
         noteTenures(of: changed, index)
     }

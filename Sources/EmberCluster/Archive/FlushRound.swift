@@ -177,7 +177,7 @@ extension AuditLog {
     /// The audit records that the most recent audited change has added, oldest first.
     package var latestChanges: [AuditRecord] {
         let revision = changes.last?.revision
-        return changes.elements.reversed().prefix { $0.revision == revision }.reversed()
+        return changes.reversed().prefix { $0.revision == revision }.reversed()
     }
 }
 

@@ -16,12 +16,12 @@ extension ClusterState {
         let wasSuspended = archive.isOn && !archivesStreams
         let recordedSwitches = recordsSwitches
         let withoutReplicas = settings.withoutReplicas
-        let basis = floorBasis
+        let floorInputs = floorInputs
         defer {
             if let owners, archive.isOn { noteTenures(after: owners, index) }
             if wasSuspended, archivesStreams { noteResumption(index) }
             updateLossRecords(after: withoutReplicas, recordedSwitches: recordedSwitches, index)
-            updateFloors(after: basis)
+            updateFloors(after: floorInputs)
             dropOutdatedObservations()
         }
         return makeOnce(command, at: index)

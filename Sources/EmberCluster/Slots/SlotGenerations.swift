@@ -8,16 +8,14 @@ public struct SlotGenerations: Hashable, Sendable {
     /// The current or last shard of each slot. A slot has no holder if no shard ever had it, or if
     /// that shard is gone.
     private var holders: SlotMap
-    private var numbers: [Revision]
+    /// A slot without a number has generation 0.
+    private var numbers = SlotRuns<Revision>()
 
     /// Creates the generations of a cluster in which no slot has ever had an owner.
     public init() { self.init(of: SlotMap()) }
 
     /// Creates the generations for a slot map without a past: every slot has generation 0.
-    public init(of slots: SlotMap) {
-        holders = slots
-        numbers = [Revision](repeating: 0, count: HashSlot.count)
-    }
+    public init(of slots: SlotMap) { holders = slots }
 
     /// Rebuilds the value from ``runs`` and ``formerOwners(besides:)``.
     package init(
@@ -31,7 +29,7 @@ public struct SlotGenerations: Hashable, Sendable {
 
     /// The log index at which the slot's current or last shard got it; 0 if it has never changed
     /// hands.
-    public subscript(slot: HashSlot) -> Revision { numbers[slot.index] }
+    public subscript(slot: HashSlot) -> Revision { numbers[slot] ?? 0 }
 
     /// The current or last shard of the slot; nil when that shard is gone, or when there was none.
     public func holder(of slot: HashSlot) -> ShardID? { holders.owner(of: slot) }
@@ -53,7 +51,7 @@ public struct SlotGenerations: Hashable, Sendable {
     /// log index at which its migration began as its generation.
     package func importing(_ openSlots: [OpenSlot]) -> SlotGenerations {
         var generations = self
-        for open in openSlots { generations.numbers[open.slot.index] = open.opening }
+        for open in openSlots { generations.set(SlotSet(open.slot), to: open.opening) }
         return generations
     }
 
@@ -62,18 +60,12 @@ public struct SlotGenerations: Hashable, Sendable {
     mutating func forget(_ shard: ShardID) { holders.unassign(holders.slots(of: shard)) }
 
     private mutating func set(_ slots: SlotSet, to generation: Revision) {
-        for slot in slots.slots { numbers[slot.index] = generation }
+        numbers.set(slots.ranges, to: generation == 0 ? nil : generation)
     }
 
     /// The slots that have another generation than in `earlier`.
     func changes(since earlier: SlotGenerations) -> SlotSet {
-        var changed = SlotSet()
-        // This is fast, because both arrays almost always share their storage.
-        guard numbers != earlier.numbers else { return changed }
-        for index in numbers.indices where numbers[index] != earlier.numbers[index] {
-            changed.insert(HashSlot(unchecked: UInt16(index)))
-        }
-        return changed
+        SlotSet(numbers.changes(since: earlier.numbers).map(\.range))
     }
 
     // MARK: For the wire
@@ -81,19 +73,7 @@ public struct SlotGenerations: Hashable, Sendable {
     /// Longest runs of slots with the same generation, ascending. Runs with generation 0 are left
     /// out.
     package var runs: [(range: SlotRange, generation: Revision)] {
-        var result: [(range: SlotRange, generation: Revision)] = []
-        numbers.withUnsafeBufferPointer { numbers in
-            var start = 0
-            while start < numbers.count {
-                var end = start + 1
-                while end < numbers.count, numbers[end] == numbers[start] { end += 1 }
-                if numbers[start] != 0 {
-                    result.append((SlotRange(indexes: start..<end), numbers[start]))
-                }
-                start = end
-            }
-        }
-        return result
+        numbers.runs.map { ($0.range, $0.value) }
     }
 
     /// The last owners of slots that have no owner in `slots`, as runs.
@@ -102,7 +82,7 @@ public struct SlotGenerations: Hashable, Sendable {
     ) -> [(range: SlotRange, shard: ShardID)] {
         guard holders.assignedCount > slots.assignedCount else { return [] }
         var former = holders
-        former.unassign(SlotSet(slots.runs.map(\.range)))
+        former.unassign(slots.assigned)
         return former.runs
     }
 }

@@ -116,30 +116,70 @@ extension ClusterState {
         return shapingSpec.map { .spec(hasTwoReplicas: $0.replicasPerShard >= 2) } ?? .requests
     }
 
+    /// What the floors depend on.
+    struct FloorInputs {
+        fileprivate let basis: FloorBasis
+        fileprivate let shards: OrderedTable<Shard>
+        fileprivate let processes: OrderedTable<NodeProcess>
+        fileprivate let switches: OrderedTable<SyncSwitch>
+    }
+
+    /// Nil while the settings use no floors.
+    var floorInputs: FloorInputs? {
+        guard settings.usesFloors else { return nil }
+        return FloorInputs(
+            basis: floorBasis, shards: shards, processes: processes,
+            switches: automation.losses.switches)
+    }
+
     /// Brings the floors in line with the settings, the spec and the in-sync sets. Called after
-    /// each log entry.
+    /// each log entry. Unless the basis has changed, it visits only the shards that the entry
+    /// concerns.
     ///
-    /// - Parameter former: The basis before the entry.
-    mutating func updateFloors(after former: FloorBasis) {
+    /// - Parameter former: The inputs before the entry.
+    mutating func updateFloors(after former: FloorInputs?) {
         let basis = floorBasis
-        guard basis != .unused || former != .unused else { return }
-        for position in shards.indices {
-            let shard = shards[position]
-            let wantsTwo =
-                switch basis {
-                case .unused: false
-                case .spec(let hasTwoReplicas): hasTwoReplicas
-                case .requests where former == .requests: shard.floor != .one
-                // Operators take the shard over as it is.
-                case .requests: shard.floor.needsReplica || hasTwoReplicas(shard)
-                }
-            if !wantsTwo {
-                if shard.floor != .one { shards.update(shard.id) { $0.lowerFloor(to: .one) } }
-            } else if !shard.floor.needsReplica {
-                let floor: CopyFloor = hasTwoCopies(shard) ? .two : .rising
-                if floor != shard.floor { shards.update(shard.id) { $0.floor = floor } }
+        let formerBasis = former?.basis ?? .unused
+        let outdated =
+            basis == formerBasis
+            ? former.map { shardsConcerned(since: $0) } ?? [] : shards.map(\.id)
+        for id in outdated {
+            guard let shard = shards[id] else { continue }
+            let floor = dueFloor(of: shard, by: basis, after: formerBasis)
+            guard floor != shard.floor else { continue }
+            shards.update(id) {
+                if floor == .one { $0.lowerFloor(to: .one) } else { $0.floor = floor }
             }
         }
+    }
+
+    /// Whether a pass over all shards would change no floor, as holds after every entry.
+    package var hasCurrentFloors: Bool {
+        let basis = floorBasis
+        return shards.allSatisfy { $0.floor == dueFloor(of: $0, by: basis, after: basis) }
+    }
+
+    private func shardsConcerned(since former: FloorInputs) -> [ShardID] {
+        let switches = automation.losses.switches.changes(since: former.switches)
+        let restarted = processes.changes(since: former.processes).compactMap { $0.new ?? $0.old }
+        return shards.changes(since: former.shards).compactMap { $0.new?.id }
+            + switches.compactMap { $0.old?.id } + restarted.compactMap { nodes[$0.id]?.shard }
+    }
+
+    private func dueFloor(of shard: Shard, by basis: FloorBasis, after former: FloorBasis)
+        -> CopyFloor
+    {
+        let wantsTwo =
+            switch basis {
+            case .unused: false
+            case .spec(let hasTwoReplicas): hasTwoReplicas
+            case .requests where former == .requests: shard.floor != .one
+            // Operators take the shard over as it is.
+            case .requests: shard.floor.needsReplica || hasTwoReplicas(shard)
+            }
+        guard wantsTwo else { return .one }
+        if shard.floor.needsReplica { return shard.floor }
+        return hasTwoCopies(shard) ? .two : .rising
     }
 
     /// Raises the floor if operators have just given the shard its second replica.

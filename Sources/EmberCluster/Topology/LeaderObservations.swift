@@ -71,10 +71,12 @@ extension ClusterState {
     /// primary which it no longer follows.
     mutating func dropOutdatedObservations() {
         guard hasDiagnoses else { return }
-        clientProblems = OrderedTable(clientProblems.filter { nodes[$0.id] != nil })
-        cutLinks = OrderedTable(cutLinks.filter { $0.ends.allSatisfy { nodes[$0] != nil } })
-        clockSkews = OrderedTable(clockSkews.filter { nodes[$0.id] != nil })
-        impairments = OrderedTable(impairments.filter(isCurrent))
+        var current = observations
+        current.clientProblems.removeAll { nodes[$0.id] == nil }
+        current.cutLinks.removeAll { $0.ends.contains { nodes[$0] == nil } }
+        current.clockSkews.removeAll { nodes[$0.id] == nil }
+        current.impairments.removeAll { !isCurrent($0) }
+        observations = current
     }
 
     private func isCurrent(_ impairment: Impairment) -> Bool {

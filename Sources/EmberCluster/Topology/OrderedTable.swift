@@ -1,19 +1,40 @@
 /// Records with a unique, ordered id, kept sorted by it.
 ///
 /// Use it instead of a dictionary wherever the order of iteration is visible: in replies, in hashes
-/// of the state, in the output of a state machine. Lookup O(log n); insertion O(n), which suits
-/// tables of some thousands.
+/// of the state, in the output of a state machine. A lookup is O(log n).
+///
+/// The records are stored in pages, which the copies of a table share. So a change copies one page
+/// and the list of pages, and ``changes(since:)`` skips the pages that both tables share.
 public struct OrderedTable<Element: Identifiable & Sendable>: Sendable
 where Element.ID: Comparable & Sendable {
-    /// The elements in ascending order of their ids, each id once.
-    public private(set) var elements: [Element] = []
+    @usableFromInline
+    struct Page: Sendable {
+        /// Never empty.
+        var elements: [Element]
+        /// The id of the last element, so that a search reads only the page that it ends in.
+        var lastID: Element.ID
+        /// The number of elements in all earlier pages.
+        var start: Int
+    }
+
+    /// The most elements in a page. Higher: a change copies more elements. Lower: it copies a
+    /// longer list of pages. Both cost about the same in a table of 2,000 elements.
+    static var pageLimit: Int { 64 }
+
+    private(set) var pages: [Page] = []
 
     /// An empty table.
     public init() {}
 
     /// Takes elements in any order. Of two with the same id, the later one stays.
     public init(_ elements: some Sequence<Element>) {
-        for element in elements { self[element.id] = element }
+        for element in elements { store(element) }
+    }
+
+    /// The elements in ascending order of their ids, each id once. It copies a large table, so
+    /// prefer to iterate over the table itself.
+    public var elements: [Element] {
+        pages.count == 1 ? pages[0].elements : pages.flatMap { $0.elements }
     }
 
     /// The element with this id. Setting nil removes it, and any other new value must have this id.
@@ -24,8 +45,8 @@ where Element.ID: Comparable & Sendable {
 
     /// Adds the element, and removes those with the lowest ids beyond `limit`.
     mutating func insert(_ element: Element, keepingLast limit: Int) {
-        self[element.id] = element
-        elements.removeFirst(Swift.max(0, elements.count - limit))
+        store(element)
+        while count > limit { remove(at: 0, inPage: 0) }
     }
 
     /// Changes the element with this id in place, without copying it. Returns nil if there is no
@@ -34,54 +55,105 @@ where Element.ID: Comparable & Sendable {
     public mutating func update<Result>(
         _ id: Element.ID, _ body: (inout Element) throws -> Result
     ) rethrows -> Result? {
-        let position = lowerBound(of: id)
-        guard position < elements.count, elements[position].id == id else { return nil }
-        return try update(at: position, body)
+        guard let (page, offset) = place(of: id) else { return nil }
+        return try update(at: offset, inPage: page, body)
     }
 
     /// Changes every element in its place.
     public mutating func updateAll(_ body: (inout Element) throws -> Void) rethrows {
-        for position in elements.indices { try update(at: position, body) }
+        for page in pages.indices {
+            for offset in pages[page].elements.indices {
+                try update(at: offset, inPage: page, body)
+            }
+        }
     }
 
-    /// Removes the matching elements and keeps the order of the others. O(n).
+    /// Removes the matching elements and keeps the order of the others. It tests every element,
+    /// and copies only the pages that lose one.
     public mutating func removeAll(where isUnwanted: (Element) throws -> Bool) rethrows {
-        try elements.removeAll(where: isUnwanted)
+        var unwanted: [Element.ID] = []
+        for element in self where try isUnwanted(element) { unwanted.append(element.id) }
+        for id in unwanted.reversed() { set(nil, forID: id) }
     }
+
+    // MARK: Pages
 
     private mutating func update<Result>(
-        at position: Int, _ body: (inout Element) throws -> Result
+        at offset: Int, inPage page: Int, _ body: (inout Element) throws -> Result
     ) rethrows -> Result {
-        let id = elements[position].id
-        defer {
-            precondition(elements[position].id == id, "\(id) became \(elements[position].id)")
-        }
-        return try body(&elements[position])
+        let id = pages[page].elements[offset].id
+        defer { precondition(pages[page].elements[offset].id == id, "\(id) got another id") }
+        return try body(&pages[page].elements[offset])
     }
 
     private func element(withID id: Element.ID) -> Element? {
-        let position = lowerBound(of: id)
-        guard position < elements.count, elements[position].id == id else { return nil }
-        return elements[position]
+        guard let (page, offset) = place(of: id) else { return nil }
+        return pages[page].elements[offset]
     }
 
     private mutating func set(_ element: Element?, forID id: Element.ID) {
-        let position = lowerBound(of: id)
-        let isPresent = position < elements.count && elements[position].id == id
-        guard let element else {
-            if isPresent { elements.remove(at: position) }
-            return
-        }
-        precondition(element.id == id, "value \(element.id) set under id \(id)")
-        if isPresent {
-            elements[position] = element
-        } else {
-            elements.insert(element, at: position)
+        if let element {
+            precondition(element.id == id, "value \(element.id) set under id \(id)")
+            store(element)
+        } else if let (page, offset) = place(of: id) {
+            remove(at: offset, inPage: page)
         }
     }
 
-    private func lowerBound(of id: Element.ID) -> Int {
-        elements.partitioningIndex { $0.id >= id }
+    private func place(of id: Element.ID) -> (page: Int, offset: Int)? {
+        guard let (page, offset) = lowerBound(of: id), pages[page].elements[offset].id == id else {
+            return nil
+        }
+        return (page, offset)
+    }
+
+    /// The place of the first element with this id or a higher one.
+    private func lowerBound(of id: Element.ID) -> (page: Int, offset: Int)? {
+        let page = pages.partitioningIndex { $0.lastID >= id }
+        guard page < pages.count else { return nil }
+        return (page, pages[page].elements.partitioningIndex { $0.id >= id })
+    }
+
+    private mutating func store(_ element: Element) {
+        guard let (page, offset) = lowerBound(of: element.id) else { return append(element) }
+        if pages[page].elements[offset].id == element.id {
+            pages[page].elements[offset] = element
+            return
+        }
+        pages[page].elements.insert(element, at: offset)
+        for later in page + 1..<pages.count { pages[later].start += 1 }
+        if pages[page].elements.count > Self.pageLimit { split(page) }
+    }
+
+    /// Adds an element whose id is higher than all others.
+    private mutating func append(_ element: Element) {
+        let last = pages.count - 1
+        if last >= 0, pages[last].elements.count < Self.pageLimit {
+            pages[last].elements.append(element)
+            pages[last].lastID = element.id
+        } else {
+            pages.append(Page(elements: [element], lastID: element.id, start: count))
+        }
+    }
+
+    private mutating func split(_ page: Int) {
+        let whole = pages[page]
+        let half = whole.elements.count / 2
+        pages[page].elements = Array(whole.elements[half...])
+        pages[page].start += half
+        let front = Array(whole.elements[..<half])
+        pages.insert(
+            Page(elements: front, lastID: front[half - 1].id, start: whole.start), at: page)
+    }
+
+    private mutating func remove(at offset: Int, inPage page: Int) {
+        pages[page].elements.remove(at: offset)
+        for later in page + 1..<pages.count { pages[later].start -= 1 }
+        if let last = pages[page].elements.last?.id {
+            pages[page].lastID = last
+        } else {
+            pages.remove(at: page)
+        }
     }
 }
 
@@ -105,13 +177,40 @@ extension String {
 }
 
 extension OrderedTable: RandomAccessCollection {
-    /// Always 0.
-    public var startIndex: Int { elements.startIndex }
-    /// The number of elements.
-    public var endIndex: Int { elements.endIndex }
-    /// The element with the `position`-th lowest id. O(1).
-    public subscript(position: Int) -> Element { elements[position] }
-}
+    /// Walks the elements in ascending order of their ids.
+    public struct Iterator: IteratorProtocol {
+        let pages: [Page]
+        var page = 0
+        var offset = 0
 
-extension OrderedTable: Equatable where Element: Equatable {}
-extension OrderedTable: Hashable where Element: Hashable {}
+        /// The element with the next higher id; nil after the last.
+        public mutating func next() -> Element? {
+            guard page < pages.count else { return nil }
+            defer { advance() }
+            return pages[page].elements[offset]
+        }
+
+        mutating func advance() {
+            offset += 1
+            guard offset == pages[page].elements.count else { return }
+            page += 1
+            offset = 0
+        }
+    }
+
+    /// Always 0.
+    public var startIndex: Int { 0 }
+    /// The number of elements.
+    public var endIndex: Int {
+        pages.isEmpty ? 0 : pages[pages.count - 1].start + pages[pages.count - 1].elements.count
+    }
+
+    /// The element with the `position`-th lowest id. It searches the list of pages.
+    public subscript(position: Int) -> Element {
+        let page = pages.partitioningIndex { $0.start > position } - 1
+        return pages[page].elements[position - pages[page].start]
+    }
+
+    /// An iterator at the lowest id.
+    public func makeIterator() -> Iterator { Iterator(pages: pages) }
+}
