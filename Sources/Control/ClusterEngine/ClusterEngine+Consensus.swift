@@ -202,14 +202,20 @@ extension ClusterEngine {
     /// Passes the applied topology on to the engine's other components. Gossip then probes the
     /// members that the log lists, and announces this node's revision.
     mutating func shareMembership(at now: Instant) {
-        // The members do not list a removed node, so it would suspect all of them.
-        let listed = isRejoining ? [] : Array(state.nodes)
-        gossip.setMembers(listed.map { ($0.id, $0.address) }, at: now)
+        let changes = addresses.list(state.nodes)
+        let hasOtherMembers = changes.contains { $0.old?.address != $0.new?.address }
+        if isRejoining {
+            // The members do not list a removed node, so it would suspect all of them.
+            gossip.setMembers([], at: now)
+        } else if hasOtherMembers || gossip.memberCount == 1 {
+            gossip.setMembers(MemberDirectory(state.nodes), at: now)
+        }
         stateMachine.endBatch()
         gossip.setTopologyHint(stateMachine.topologyHint, at: now)
-        addresses.list(state.nodes)
-        evidence.restartWaits.keep(state.nodes)
-        evidence.requestOrder.keep(state.nodes)
+        if changes.contains(where: { $0.new == nil }) {
+            evidence.restartWaits.keep(state.nodes)
+            evidence.requestOrder.keep(state.nodes)
+        }
         endDecidedPause(at: now)
         outbox.invalidateView()
         clock.wake(at: now)

@@ -22,8 +22,16 @@ extension ClusterEngine {
                 + meetings.servicedCount + gather.callerCount() + forwards.count)
         guard !local.isAdopting else { return }
         addresses.checkInvariants(against: state.nodes)
+        stateMachine.checkInvariants()
+        checkGossipMembers()
         checkState()
         checkLease()
+    }
+
+    private func checkGossipMembers() {
+        let listed = isRejoining ? [] : state.nodes.map { ($0.id, $0.address) }
+        precondition(
+            gossip.lists(MemberDirectory(listed)), "gossip lists other members than the log")
     }
 
     /// Checks that the state agrees with the applied index and with this node's identity.
@@ -63,6 +71,7 @@ extension ClusterState {
             precondition(shards[run.shard] != nil, "the owner of \(run.range) is gone")
         }
         for shard in shards { check(shard) }
+        precondition(hasCurrentFloors, "an entry has left the floor of a shard outdated")
         checkPauses()
         checkRecords()
     }

@@ -28,6 +28,7 @@ struct StateMachine: Sendable {
     /// The events of recent entries; nil unless ``EngineSettings/keepsEvents`` is set.
     private(set) var history: EventHistory?
     var snapshots = SnapshotShelf()
+    private var hasher = TopologyHasher()
     private var waiters: [Waiter] = []
     /// The applied index in the cluster view that was last published to other threads.
     private var published = LogIndex.zero
@@ -62,7 +63,14 @@ struct StateMachine: Sendable {
     /// Updates ``topologyHint``. Call this after a batch of entries, so that the hash is computed
     /// once per batch.
     mutating func endBatch() {
-        topologyHint = TopologyHint(revision: state.revision, hash: state.topologyHash64)
+        topologyHint = TopologyHint(revision: state.revision, hash: hasher.hash(of: state))
+    }
+
+    /// Stops the process if the hash differs from the one that is computed from scratch. It would
+    /// also differ after an entry that changed the topology but not the revision.
+    func checkInvariants() {
+        let expected = TopologyHint(revision: state.revision, hash: state.topologyHash64)
+        precondition(topologyHint == expected, "the hint is \(topologyHint), not \(expected)")
     }
 
     // MARK: Whole states

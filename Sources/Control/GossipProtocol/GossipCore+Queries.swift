@@ -23,14 +23,18 @@ extension GossipCore {
     public var memberCount: Int { members.count + 1 }
 
     /// The present beliefs about all other listed members, ordered by id.
-    public var memberReports: [MemberReport] {
-        members.positions.map { report(at: $0) }
-    }
+    public var memberReports: [MemberReport] { Array(reports) }
+
+    /// The same as ``memberReports``, in constant time.
+    package var reports: MemberReports { MemberReports(members, suspicions) }
+
+    /// Whether these are the listed members.
+    package func lists(_ directory: MemberDirectory) -> Bool { members.directory == directory }
 
     /// The present belief about one other member; nil for this node and for nodes that are not
     /// listed.
     public func report(of id: NodeID) -> MemberReport? {
-        members.position(of: id).map { report(at: $0) }
+        members.position(of: id).map { members.report(at: $0, suspicions) }
     }
 
     /// The health of a member by gossip; nil for nodes that are not listed.
@@ -54,18 +58,5 @@ extension GossipCore {
 
     var syncPeriod: Duration {
         GossipFormulae.syncPeriod(base: settings.syncInterval, memberCount: memberCount)
-    }
-
-    private func report(at position: Int) -> MemberReport {
-        let record = members[position]
-        let id = members.id(at: position)
-        let suspicion = suspicions[id]
-        return MemberReport(
-            id: id, health: record.health, boot: record.boot,
-            incarnation: record.incarnation, since: record.since,
-            lastHeardAt: record.lastHeardAt, roundTrip: record.roundTrip,
-            reachedBy: record.reachedBy, heardAddress: members.heardAddress(at: position),
-            accusers: suspicion?.accusers ?? members.deathAccuser(of: id).map { [$0] } ?? [],
-            suspicionDeadline: suspicion?.deadline)
     }
 }

@@ -19,6 +19,19 @@ package struct MemberDirectory: Hashable, Sendable {
         addresses = entries.map(\.address)
     }
 
+    package init(_ nodes: OrderedTable<ClusterNode>) {
+        var ids: [NodeID] = []
+        var addresses: [NodeAddress] = []
+        ids.reserveCapacity(nodes.count)
+        addresses.reserveCapacity(nodes.count)
+        for node in nodes {
+            ids.append(node.id)
+            addresses.append(node.address)
+        }
+        self.ids = ids
+        self.addresses = addresses
+    }
+
     private static func ordered(
         _ listed: [(id: NodeID, address: NodeAddress)]
     ) -> [(id: NodeID, address: NodeAddress)] {

@@ -127,36 +127,43 @@ struct MemberTable: Sendable {
     ///
     /// - Returns: For each old position the new one, nil for those who are gone.
     mutating func list(_ next: MemberDirectory, at now: Instant) -> [Int?] {
-        let old = self
-        var moves = [Int?](repeating: nil, count: old.records.count)
-        directory = next
-        selfPosition = next.position(of: selfID)
-        records = [MemberRecord](repeating: MemberRecord(since: now), count: next.count)
-        presentCount = 0
-        deadCount = 0
-        digest = MembershipDigest()
-        elsewhere = OrderedTable()
-        deathAccusers = OrderedTable()
+        var moves = [Int?](repeating: nil, count: records.count)
+        var nextRecords = [MemberRecord](repeating: MemberRecord(since: now), count: next.count)
+        var added: [Int] = []
+        let nextSelfPosition = next.position(of: selfID)
         var oldPosition = 0
-        for position in next.ids.indices where position != selfPosition {
+        for position in next.ids.indices where position != nextSelfPosition {
             let id = next.ids[position]
-            while oldPosition < moves.count, old.id(at: oldPosition) < id { oldPosition += 1 }
-            if oldPosition < moves.count, old.id(at: oldPosition) == id {
-                moves[oldPosition] = position
-                keep(old, oldPosition, at: position)
+            while oldPosition < moves.count, self.id(at: oldPosition) < id { oldPosition += 1 }
+            guard oldPosition < moves.count, self.id(at: oldPosition) == id else {
+                added.append(position)
+                continue
             }
-            count(position)
+            moves[oldPosition] = position
+            nextRecords[position] = records[oldPosition]
+            if next.addresses[position] != listedAddress(at: oldPosition) {
+                relist(oldPosition, at: next.addresses[position])
+            }
         }
+        for position in positions where moves[position] == nil { remove(position) }
+        directory = next
+        selfPosition = nextSelfPosition
+        records = nextRecords
+        for position in added { count(position) }
         return moves
     }
 
-    private mutating func keep(_ old: MemberTable, _ oldPosition: Int, at position: Int) {
+    /// Keeps the address that a member has announced, now that the log lists it at `listed`.
+    private mutating func relist(_ position: Int, at listed: NodeAddress) {
+        guard let heard = heardAddress(at: position) else { return }
         let id = id(at: position)
-        records[position] = old.records[oldPosition]
-        deathAccusers[id] = old.deathAccusers[id]
-        if let heard = old.heardAddress(at: oldPosition), heard != listedAddress(at: position) {
-            elsewhere[id] = Elsewhere(id: id, address: heard)
-        }
+        elsewhere[id] = heard == listed ? nil : Elsewhere(id: id, address: heard)
+    }
+
+    private mutating func remove(_ position: Int) {
+        uncount(position)
+        elsewhere[id(at: position)] = nil
+        deathAccusers[id(at: position)] = nil
     }
 
     private mutating func count(_ position: Int) {

@@ -9,7 +9,7 @@ struct SuspicionTable: Sendable {
 
     var isEmpty: Bool { table.isEmpty }
     /// Ordered by the suspect's id.
-    var elements: [Suspicion] { table.elements }
+    var elements: OrderedTable<Suspicion> { table }
 
     subscript(id: NodeID) -> Suspicion? {
         get { table.isEmpty ? nil : table[id] }
@@ -30,6 +30,6 @@ struct SuspicionTable: Sendable {
     }
 
     private mutating func findDeadline() {
-        nextDeadline = table.elements.reduce(.distantFuture) { min($0, $1.deadline) }
+        nextDeadline = table.reduce(.distantFuture) { min($0, $1.deadline) }
     }
 }

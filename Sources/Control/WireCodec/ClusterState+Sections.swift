@@ -190,6 +190,9 @@ extension ClusterState {
         }
     }
 
+    static let topologyTag = Section.topology
+
+    /// ``TopologyHasher`` puts the same bytes together from parts.
     func encodeTopologySection(into writer: inout WireWriter) {
         writer.record(kind: Section.topology) { writer in
             writer.value(id)

@@ -29,14 +29,16 @@ extension ClusterState: WireCodable {
 
     /// A hash of the topology alone, which is equal on all nodes at the same revision. ``hash64``
     /// also covers parts such as jobs, which can change without a new revision.
+    /// ``TopologyHasher`` computes the same value faster for successive states.
     package var topologyHash64: UInt64 {
         var writer = WireWriter()
         encodeTopologySection(into: &writer)
         return Self.hash(writer.bytes)
     }
 
-    static func hash(_ bytes: [UInt8]) -> UInt64 {
-        bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 }
+    /// - Parameter earlier: The hash of the bytes before these.
+    static func hash(_ bytes: [UInt8], after earlier: UInt64 = 0xCBF2_9CE4_8422_2325) -> UInt64 {
+        bytes.reduce(earlier) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 }
     }
 }
 
@@ -115,7 +117,7 @@ extension WireReader {
     ) throws(WireError) -> SlotGenerations {
         var start = offset
         let former = try slotRuns()
-        let both = SlotSet(former.map(\.range)).intersection(SlotSet(slots.runs.map(\.range)))
+        let both = SlotSet(former.map(\.range)).intersection(slots.assigned)
         guard both.isEmpty else {
             throw error("former owners", .malformed("\(both) already has an owner"), at: start)
         }

@@ -193,8 +193,8 @@ extension ServingGate {
         guard !isHeldBack else { return .down }
         switch routing.route(slot) {
         case .unassigned: return .unassigned
-        case .moved(let index) where !routing.isSealed:
-            return .moved(slot, to: routing.target(index).text(forTLS: isClientTLS))
+        case .moved(let target) where !routing.isSealed:
+            return .moved(slot, to: target.text(forTLS: isClientTLS))
         case .here, .moved, .paused, .open, .primaryGone: return outage
         }
     }

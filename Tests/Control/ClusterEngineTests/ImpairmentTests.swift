@@ -196,7 +196,8 @@ import WireCodec
         #expect(view.lastKnown.state.role(of: view.selfID) == .replica)
         let routing = RoutingSnapshot(
             state: view.state, selfID: view.selfID, member: view.raft.selfID, preview: view.preview)
-        #expect(routing.route(slot) == .moved(0))
+        let successor = try #require(view.preview?.primary(of: slot))
+        #expect(routing.route(slot) == .moved(RedirectTarget(successor)))
         cluster.nodes[0].engine?.keysAreWritten(since: nil)
         cluster.run(for: .seconds(15))
         #expect(cluster.view(0)?.preview == nil)

@@ -144,7 +144,7 @@ import Testing
     private func route(_ snapshot: RoutingSnapshot, _ number: Int) -> String {
         switch snapshot.route(slot(number)) {
         case .here: "here"
-        case .moved(let index): snapshot.target(index).text(forTLS: false)
+        case .moved(let target): target.text(forTLS: false)
         case .paused: "paused"
         case .open: "open"
         case .primaryGone: "gone"

@@ -86,7 +86,7 @@ import WireCodec
         #expect(seen.slots(servedBy: other.id) == slots(100, 199))
         #expect(try await other.service.linearizableView().state.slots == seen.slots)
         let owner = one.runtime.published.routing.route(HashSlot(150)!)
-        #expect(owner == .moved(0))
+        #expect(owner == .moved(RedirectTarget(try #require(seen.nodes[other.id]))))
 
         let (leader, follower) =
             one.service.view.leader?.id == one.id ? (one, other) : (other, one)

@@ -82,9 +82,7 @@ struct CallBook: Sendable {
     func endsWithLeadership(_ id: UInt64) -> Bool { calls[id]?.endsWithLeadership ?? false }
 
     /// Whether the engine waits for the shard to get another primary.
-    func isFailingOver(_ shard: ShardID) -> Bool {
-        anyEngineChange { if case .failOver(let next)? = $0 { next.shard == shard } else { false } }
-    }
+    func isFailingOver(_ shard: ShardID) -> Bool { calls.failoverCounts[shard] != nil }
 
     /// Whether the engine waits for the end of the job to be recorded.
     func isEnding(_ job: JobID) -> Bool {

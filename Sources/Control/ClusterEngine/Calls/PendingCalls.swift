@@ -12,6 +12,8 @@ struct PendingCalls: Sendable {
     /// The call numbers, ascending. The first one is still pending; later ones may have ended.
     private var numbers = Deque<UInt64>()
     private(set) var engineChangeCount = 0
+    /// How many of the engine's changes are failovers of each shard.
+    private(set) var failoverCounts: [ShardID: Int] = [:]
 
     /// The calls whose proposals are at an index of this node's log, in the order of its parts.
     private var proposed: [LogIndex: ArraySlice<UInt64>] = [:]
@@ -36,12 +38,16 @@ struct PendingCalls: Sendable {
         table[call.id] = call
         numbers.append(call.id)
         if call.isEngineChange { engineChangeCount += 1 }
+        if let shard = call.failingShard { failoverCounts[shard, default: 0] += 1 }
     }
 
     /// Removes the call, and returns it.
     mutating func take(_ id: UInt64) -> PendingCall? {
         guard let call = table.removeValue(forKey: id) else { return nil }
         if call.isEngineChange { engineChangeCount -= 1 }
+        if let shard = call.failingShard, let count = failoverCounts[shard] {
+            failoverCounts[shard] = count > 1 ? count - 1 : nil
+        }
         while let first = numbers.first, table[first] == nil { numbers.removeFirst() }
         if numbers.count > 2 * table.count + 64 { numbers = numbers.filter { table[$0] != nil } }
         return call
@@ -102,6 +108,10 @@ struct PendingCalls: Sendable {
         precondition(
             engineChangeCount == table.values.count(where: \.isEngineChange),
             "\(engineChangeCount) changes of the engine are counted")
+        precondition(
+            failoverCounts
+                == Dictionary(grouping: compactMap(\.failingShard)) { $0 }.mapValues(\.count),
+            "the failovers of \(failoverCounts.count) shards are counted")
         for (id, call) in table {
             precondition(call.id == id, "call \(call.id) stands under \(id)")
             if case .decided(_, let index) = call.stage {
@@ -114,5 +124,13 @@ struct PendingCalls: Sendable {
 extension PendingCalls: Sequence {
     func makeIterator() -> some IteratorProtocol<PendingCall> {
         numbers.lazy.compactMap { table[$0] }.makeIterator()
+    }
+}
+
+extension PendingCall {
+    /// The shard to which the engine gives another primary with this call.
+    fileprivate var failingShard: ShardID? {
+        guard origin == .engine, case .change(.failOver(let failover)) = request else { return nil }
+        return failover.shard
     }
 }

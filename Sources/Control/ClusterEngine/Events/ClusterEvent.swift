@@ -3,7 +3,7 @@ package import GossipProtocol
 package import RaftConsensus
 
 /// One change: an effect of an entry of the log, or an observation of this node.
-package struct ClusterEvent: Hashable, Sendable {
+package struct ClusterEvent: Identifiable, Hashable, Sendable {
     package enum Change: Hashable, Sendable {
         /// The node is in another cluster now. What it knew of the old one no longer counts, and
         /// the nodes and slots of the new one are not listed.
@@ -46,6 +46,9 @@ package struct ClusterEvent: Hashable, Sendable {
         self.revision = revision
         self.change = change
     }
+
+    /// Unique among the events of one log. Observed events may share it.
+    package var id: EventPosition { position }
 
     /// Whether the event comes from the log, so that every node has the same event at this
     /// position.

@@ -15,8 +15,9 @@ package struct EventHistory: Sendable {
 
     package private(set) var start: EventPosition
     package private(set) var end: EventPosition
-    /// The kept events, ascending by position.
-    package private(set) var events: [ClusterEvent] = []
+    /// The kept events, ascending by position. Each published view holds a copy, with which a table
+    /// shares all but its last page.
+    package private(set) var events = OrderedTable<ClusterEvent>()
     /// How often the whole state was replaced, for example by a snapshot. Such a replacement
     /// produces no events.
     package private(set) var restarts = 0
@@ -55,17 +56,18 @@ package struct EventHistory: Sendable {
         guard let time else {
             guard !changes.isEmpty else { return }
             start = end
-            events = []
+            events = OrderedTable()
             return
         }
         for (number, change) in changes.enumerated() {
             let position = EventPosition(in: state.id, entry, remaining: changes.count - 1 - number)
-            events.append(ClusterEvent(change, at: position, time: time, revision: state.revision))
+            events[position] = ClusterEvent(
+                change, at: position, time: time, revision: state.revision)
         }
-        // Trim in batches, because each removal from the front moves all other events.
+        // Trim in batches, because that builds a new table.
         guard events.count > 2 * Self.limit else { return }
         start = events[events.count - Self.limit - 1].position
-        events.removeFirst(events.count - Self.limit)
+        events = OrderedTable(events.suffix(Self.limit))
     }
 
     /// Whether the position belongs to this log. The term must match too, because a log that was

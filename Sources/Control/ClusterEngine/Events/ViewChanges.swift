@@ -1,8 +1,8 @@
 import EmberCluster
 import GossipProtocol
 
-/// The parts of the state that events are about. Keeping a copy of the whole state would be costly:
-/// by copy-on-write, each entry would copy every table that it changes.
+/// The parts of the state that events are about. Keeping the whole state would make each entry
+/// copy pages of the other tables too.
 struct EventSubjects: Sendable {
     let revision: Revision
     let nodes: OrderedTable<ClusterNode>
@@ -58,38 +58,43 @@ extension ClusterEvent.Change {
     }
 
     private static func nodes(from old: EventSubjects, to new: EventSubjects) -> [Self] {
-        let removed = old.nodes.filter { new.nodes[$0.id] == nil }.map {
-            Self.nodeRemoved($0.id, at: $0.address)
-        }
-        return removed
-            + new.nodes.flatMap { node -> [Self] in
-                guard let before = old.nodes[node.id] else {
-                    return [.nodeAdded(node.id, at: node.address)]
-                }
-                var changes: [Self] = []
-                if before.address != node.address {
-                    changes.append(
-                        .addressChanged(node.id, from: before.address, to: node.address))
-                }
-                if before.shard != node.shard {
-                    changes.append(.shardChanged(node.id, from: before.shard, to: node.shard))
-                }
-                // Without a label the host is part of the address, which has its own event.
-                if before.hostLabel != node.hostLabel, before.host != node.host {
-                    changes.append(.hostChanged(node.id, from: before.host, to: node.host))
-                }
-                if before.isLeaving != node.isLeaving {
-                    changes.append(.leavingChanged(node.id, isLeaving: node.isLeaving))
-                }
-                return changes
+        var removals: [Self] = []
+        var others: [Self] = []
+        for change in new.nodes.changes(since: old.nodes) {
+            if let node = change.new {
+                others +=
+                    change.old.map { changes(from: $0, to: node) } ?? [
+                        .nodeAdded(node.id, at: node.address)
+                    ]
+            } else if let node = change.old {
+                removals.append(.nodeRemoved(node.id, at: node.address))
             }
+        }
+        return removals + others
+    }
+
+    private static func changes(from before: ClusterNode, to node: ClusterNode) -> [Self] {
+        var changes: [Self] = []
+        if before.address != node.address {
+            changes.append(.addressChanged(node.id, from: before.address, to: node.address))
+        }
+        if before.shard != node.shard {
+            changes.append(.shardChanged(node.id, from: before.shard, to: node.shard))
+        }
+        // Without a label the host is part of the address, which has its own event.
+        if before.hostLabel != node.hostLabel, before.host != node.host {
+            changes.append(.hostChanged(node.id, from: before.host, to: node.host))
+        }
+        if before.isLeaving != node.isLeaving {
+            changes.append(.leavingChanged(node.id, isLeaving: node.isLeaving))
+        }
+        return changes
     }
 
     private static func primaries(from old: EventSubjects, to new: EventSubjects) -> [Self] {
-        new.shards.compactMap { shard in
-            guard let before = old.shards[shard.id], before.primary != shard.primary else {
-                return nil
-            }
+        new.shards.changes(since: old.shards).compactMap { change in
+            guard let before = change.old, let shard = change.new, before.primary != shard.primary
+            else { return nil }
             return .primaryChanged(shard.id, from: before.primary, to: shard.primary)
         }
     }
@@ -97,15 +102,13 @@ extension ClusterEvent.Change {
     /// One change for each pair of a former and a present owner, in the order of their first slots.
     private static func slots(from old: SlotMap, to new: SlotMap) -> [Self] {
         var moves: [(from: ShardID?, to: ShardID?, slots: SlotSet)] = []
-        for slot in old.slots(ownedOtherwiseIn: new).slots {
-            let before = old.owner(of: slot)
-            let after = new.owner(of: slot)
-            // Search from the end, because adjacent slots usually move together.
-            let index = moves.lastIndex { $0.from == before && $0.to == after }
-            if let index {
-                moves[index].slots.insert(slot)
+        var positions: [[ShardID?]: Int] = [:]
+        for (range, before, after) in new.changes(since: old) {
+            if let position = positions[[before, after]] {
+                moves[position].slots.insert(range)
             } else {
-                moves.append((before, after, SlotSet([SlotRange(slot)])))
+                positions[[before, after]] = moves.count
+                moves.append((before, after, SlotSet([range])))
             }
         }
         return moves.map { .slotsChanged($0.slots, from: $0.from, to: $0.to) }
@@ -120,21 +123,15 @@ extension ClusterEvent.Change {
     /// The changes of members' health. A member that the old view lacks has just been added, and
     /// counts as having been alive.
     private static func health(from old: ClusterView, to new: ClusterView) -> [Self] {
-        new.members.compactMap { member in
-            let before = old.members[member.id]?.health ?? .alive
-            guard before != member.health, new.state.nodes[member.id] != nil else { return nil }
-            return .healthChanged(member.id, from: before, to: member.health)
-        }
+        new.members.healthChanges(since: old.members).filter { new.state.nodes[$0.id] != nil }
+            .map { .healthChanged($0.id, from: $0.old, to: $0.new) }
     }
 
     /// The events for automatic and skipped failovers. They have no job, so each is reported as an
     /// operation that has ended already.
     private static func failovers(from old: EventSubjects, to new: EventSubjects) -> [Self] {
-        guard old.failovers != new.failovers || old.skippedFailovers != new.skippedFailovers else {
-            return []
-        }
-        let made = new.failovers.filter { old.failovers[$0.id] == nil && $0.account.job == nil }
-        let skipped = new.skippedFailovers.filter { old.skippedFailovers[$0.id] == nil }
+        let made = new.failovers.additions(since: old.failovers).filter { $0.account.job == nil }
+        let skipped = new.skippedFailovers.additions(since: old.skippedFailovers)
         let operations: [Job] = made.map(\.job) + skipped.map(\.job)
         return operations.map { .jobChanged($0.id, from: nil, to: $0.status) }
     }
@@ -145,9 +142,9 @@ extension ClusterEvent.Change {
     }
 
     private static func jobs(from old: EventSubjects, to new: EventSubjects) -> [Self] {
-        guard old.jobs != new.jobs else { return [] }
-        return new.jobs.flatMap { job -> [Self] in
-            let before = old.jobs[job.id]
+        new.jobs.changes(since: old.jobs).flatMap { change -> [Self] in
+            guard let job = change.new else { return [] }
+            let before = change.old
             var changes: [Self] = []
             if let before, before.phase != job.phase {
                 changes.append(.jobProgressed(job.id, from: before.phase, to: job.phase))
@@ -157,5 +154,11 @@ extension ClusterEvent.Change {
             }
             return changes
         }
+    }
+}
+
+extension OrderedTable where Element: Equatable {
+    fileprivate func additions(since earlier: Self) -> [Element] {
+        changes(since: earlier).compactMap { $0.old == nil ? $0.new : nil }
     }
 }

@@ -32,8 +32,8 @@ extension ClusterEngine {
         if review.isOverdue(at: now) || review.replicas.allSatisfy({ mayLeave($0, by: review) }) {
             return false
         }
-        if known == nil { pingMembers(of: &review, at: now) }
         controllers.evictions[id] = review
+        if known == nil { beginRound(of: [review], at: now) }
         return true
     }
 
@@ -71,51 +71,73 @@ extension ClusterEngine {
 
     /// Ends the reviews that are outdated, and begins the next round of the others.
     mutating func continueReviews(at now: Instant) {
-        for var review in controllers.evictions.elements {
-            guard let shard = state.shards[review.id], review.isCurrent(for: shard, at: now) else {
-                controllers.evictions[review.id] = nil
-                continue
-            }
-            pingMembers(of: &review, at: now)
-            controllers.evictions[review.id] = review
+        let shards = state.shards
+        controllers.evictions.removeAll { review in
+            shards[review.id].map { review.isCurrent(for: $0, at: now) } != true
+        }
+        if !controllers.evictions.isEmpty {
+            beginRound(of: controllers.evictions.elements, at: now)
         }
     }
 
-    private mutating func pingMembers(of review: inout EvictionReview, at now: Instant) {
-        let members = review.members.compactMap { state.nodes[$0] }
-        let observers = observers(of: members)
-        let sequence = review.beginRound(through: observers.map(\.id), at: now)
-        for observer in observers {
-            let relay = observer.id == local.id ? nil : observer.address
-            for member in members where member.id != local.id {
-                outbox.send(.streamPing(sequence), to: member.address, through: relay)
+    /// A lost zone can begin a review in most shards. So the reviews of a round share the ranking of
+    /// the nodes, and the ping of each observer.
+    private mutating func beginRound(of reviews: [EvictionReview], at now: Instant) {
+        let candidates = rankedObservers
+        var relays: [NodeAddress] = []
+        var sequence: UInt64 = 0
+        for var review in reviews {
+            let members = review.members.compactMap { state.nodes[$0] }
+            let observers = Self.observers(of: members, among: candidates)
+            sequence = review.beginRound(through: observers.map(\.id), at: now)
+            for observer in observers {
+                let relay = observer.id == local.id ? nil : observer.address
+                for member in members where member.id != local.id {
+                    outbox.send(.streamPing(sequence), to: member.address, through: relay)
+                }
+                if let relay {
+                    if !relays.contains(relay) { relays.append(relay) }
+                } else {
+                    review.observerAnswered(local.id, sequence: sequence, at: now)
+                }
             }
-            if let relay {
-                outbox.send(.streamPing(sequence), to: relay, through: nil)
-            } else {
-                review.observerAnswered(local.id, sequence: sequence, at: now)
-            }
+            controllers.evictions[review.id] = review
         }
+        for relay in relays { outbox.send(.streamPing(sequence), to: relay, through: nil) }
         clock.wake(by: now.advanced(by: EngineClock.busyInterval))
     }
 
-    /// The nodes that share no host with the members, and no zone either if there are such nodes.
-    /// The leader and the voters come first, because their connections are open.
-    private func observers(of members: [ClusterNode]) -> [ClusterNode] {
-        let apart = state.nodes.filter { node in
-            node.address != .none && !members.contains { $0.host == node.host }
-                && (node.id == local.id || gossip.health(of: node.id)?.isPresent == true)
+    /// The nodes that could observe, the best first. The leader and the voters come first, because
+    /// their connections are open, and suspects last.
+    private var rankedObservers: [ClusterNode] {
+        let configuration = raft.configuration
+        var ranks: [[ClusterNode]] = [[], [], [], []]
+        for node in state.nodes where node.address != .none {
+            let health = gossip.health(of: node.id)
+            if node.id == local.id {
+                ranks[0].append(node)
+            } else if health == .alive {
+                ranks[configuration.isVoter(RaftID(node.raftID)) ? 1 : 2].append(node)
+            } else if health == .suspect {
+                ranks[3].append(node)
+            }
         }
-        let inThirdZones = apart.filter { node in !members.contains { $0.zone == node.zone } }
-        func rank(_ node: ClusterNode) -> Int {
-            if node.id == local.id { return 0 }
-            guard isAlive(node.id) else { return 3 }
-            return raft.configuration.isVoter(RaftID(node.raftID)) ? 1 : 2
+        return ranks.flatMap { $0 }
+    }
+
+    /// The first candidates that share no host with the members, and no zone either if there are
+    /// such nodes.
+    private static func observers(of members: [ClusterNode], among candidates: [ClusterNode])
+        -> [ClusterNode]
+    {
+        var apart: [ClusterNode] = []
+        var inThirdZones: [ClusterNode] = []
+        for node in candidates where !members.contains(where: { $0.host == node.host }) {
+            if apart.count < observerLimit { apart.append(node) }
+            if !members.contains(where: { $0.zone == node.zone }) { inThirdZones.append(node) }
+            if inThirdZones.count == observerLimit { break }
         }
-        let ranked = (inThirdZones.isEmpty ? apart : inThirdZones).sorted {
-            (rank($0), $0.id) < (rank($1), $1.id)
-        }
-        return Array(ranked.prefix(Self.observerLimit))
+        return inThirdZones.isEmpty ? apart : inThirdZones
     }
 
     /// Passes the answer to a ping on to the reviews. They ignore the pings of others.
@@ -123,11 +145,22 @@ extension ClusterEngine {
         _ sequence: UInt64, by node: NodeID, through relay: NodeAddress?, at now: Instant
     ) {
         guard !controllers.evictions.isEmpty else { return }
-        let observer = relay == nil ? local.id : state.nodes.first { $0.address == relay }?.id
-        controllers.evictions.updateAll { [own = local.id] review in
-            if review.members.contains(node), let observer {
-                review.memberAnswered(node, through: observer, sequence: sequence, at: now)
-            } else if relay == nil {
+        let shard = state.nodes[node]?.shard
+        if let review = shard.flatMap({ controllers.evictions[$0] }), review.members.contains(node)
+        {
+            let observer =
+                relay == nil
+                ? local.id : review.observerIDs.first { state.nodes[$0]?.address == relay }
+            if let observer {
+                controllers.evictions.update(review.id) {
+                    $0.memberAnswered(node, through: observer, sequence: sequence, at: now)
+                }
+            }
+        }
+        guard relay == nil else { return }
+        // An observer shares no host with the members, so this leaves the node's own review alone.
+        for review in controllers.evictions where review.isObserved(by: node) {
+            controllers.evictions.update(review.id) { [own = local.id] review in
                 review.observerAnswered(node, sequence: sequence, at: now)
                 // If this node is a member, the answer also shows that the observer reaches it.
                 review.memberAnswered(own, through: node, sequence: sequence, at: now)

@@ -14,32 +14,36 @@ extension ClusterEngine {
     /// Checks every shard that has replicas.
     mutating func decideFailovers(at now: Instant) {
         guard raft.isLeader, raft.leadsWithFullKnowledge else { return }
-        let state = state
-        controllers.failovers.forget { state.shards[$0]?.replicas.isEmpty ?? true }
+        let shards = state.shards
+        controllers.failovers.forget { shards[$0]?.replicas.isEmpty ?? true }
         controllers.pendingInSyncSets = controllers.pendingInSyncSets.filter {
             $0.value > applied.rawValue
         }
         controllers.cutOffRetries = controllers.cutOffRetries.filter { $0.value > now }
         controllers.barrier.advance(committed: raft.commitIndex, at: now)
         for job in state.jobs where !job.status.isEnded { endIfDone(job, at: now) }
-        for shard in state.shards { decideFailover(of: shard, at: now) }
+        let jobs = openFailovers
+        for shard in shards { decideFailover(of: shard, requestedBy: jobs[shard.id], at: now) }
     }
 
-    private mutating func decideFailover(of shard: Shard, at now: Instant) {
+    private mutating func decideFailover(of shard: Shard, requestedBy job: Job?, at now: Instant) {
         guard !shard.replicas.isEmpty else { return }
         let leaseEnd = granter.latestEnd(of: shard.id)
         if leaseEnd > now { clock.wake(by: leaseEnd.advanced(by: .milliseconds(1))) }
         var view = FailoverController.View(
             shard: shard, leaseEnd: leaseEnd, hasEnded: hasEnded(shard.primary),
-            job: openFailover(of: shard.id), ready: readySuccessors(of: shard),
+            job: job, ready: readySuccessors(of: shard),
             isAppended: calls.isFailingOver(shard.id), isSynchronous: isSynchronous(shard),
             fork: state.failovers[shard.primarySince]?.fork, wallClock: clock.wallTime(at: now))
-        view.restraint = state.restraint(on: shard.id, at: view.wallClock)
         if !view.hasEnded, leaseEnd < now {
             view.isExcused = !confirmExpiry(of: shard, leaseEnd, at: now)
         }
         view.isPrimaryMissed =
             takeMissedPrimary(of: shard, at: now) || takeCutOffPrimary(of: shard, at: now)
+        // This reads all records of failovers, and matters only if the primary may be lost.
+        if view.hasEnded || leaseEnd < now || view.isPrimaryMissed {
+            view.restraint = state.restraint(on: shard.id, at: view.wallClock)
+        }
         view.stallAllowance = state.settings.stallAllowance
         view.isSyncOrdered = state.settings.durability == .sync
         view.requiresReplicas = state.requiresReplica(shard)
@@ -133,13 +137,17 @@ extension ClusterEngine {
         return report.trail
     }
 
-    /// The running job that requests a failover of the shard. A job whose failover is in the log
-    /// counts as finished, even if its end is not recorded yet.
-    func openFailover(of shard: ShardID) -> Job? {
-        state.jobs.first { job in
-            !job.status.isEnded && job.kind.isFailover(of: shard)
-                && !state.failovers.contains { $0.account.job == job.id }
+    /// For each shard, the first running job that requests its failover. A job whose failover is in
+    /// the log counts as finished, even if its end is not recorded yet.
+    private var openFailovers: [ShardID: Job] {
+        var jobs: [ShardID: Job] = [:]
+        for job in state.jobs where !job.status.isEnded {
+            guard case .failover(let request) = job.kind, jobs[request.shard] == nil,
+                !state.failovers.contains(where: { $0.account.job == job.id })
+            else { continue }
+            jobs[request.shard] = job
         }
+        return jobs
     }
 
     /// The replicas that could take over now, according to the log and gossip.
@@ -166,7 +174,7 @@ extension ClusterEngine {
     mutating func primaryReturned(to shard: Shard, hasProof: Bool, at now: Instant) {
         guard raft.leadsWithFullKnowledge else { return }
         controllers.failovers.returned(to: shard, hasProof: hasProof, at: now)
-        decideFailover(of: shard, at: now)
+        decideFailover(of: shard, requestedBy: openFailovers[shard.id], at: now)
     }
 
     private mutating func endIfDone(_ job: Job, at now: Instant) {
@@ -248,7 +256,8 @@ extension ClusterEngine {
         controllers.failovers.quiesced(
             FailoverPlan.Answer(process: process, report: quiesced.report), of: quiesced.request,
             at: now)
-        if let shard = state.shards[quiesced.request.shard] { decideFailover(of: shard, at: now) }
+        guard let shard = state.shards[quiesced.request.shard] else { return }
+        decideFailover(of: shard, requestedBy: openFailovers[shard.id], at: now)
     }
 
     // MARK: Members

@@ -58,6 +58,10 @@ struct EvictionReview: Identifiable, Sendable {
     /// The nodes that each observer pings.
     var members: [NodeID] { [primary] + replicas.map(\.node) }
 
+    var observerIDs: [NodeID] { observers.map(\.id) }
+
+    func isObserved(by node: NodeID) -> Bool { observers[node] != nil }
+
     // MARK: Inputs
 
     /// The primary has repeated its request.

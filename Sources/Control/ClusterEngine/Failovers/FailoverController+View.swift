@@ -28,7 +28,7 @@ extension FailoverController {
         /// primary is valid up to there.
         let fork: StreamPosition?
         let wallClock: Int64
-        /// Why automatic failover is off for the shard; nil if it is on.
+        /// Why automatic failover is off for the shard; nil if it is on, or the primary serves.
         var restraint: SkippedFailover.Reason?
         /// The members of the cluster, with their promotion rules and zones.
         var nodes = OrderedTable<ClusterNode>()

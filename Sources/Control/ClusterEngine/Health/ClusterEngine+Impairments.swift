@@ -124,11 +124,12 @@ extension ClusterEngine {
 
     /// Emits an event for each impairment that an entry has added, changed or removed.
     mutating func logImpairments(after former: OrderedTable<Impairment>) {
-        for impairment in state.impairments where former[impairment.id] != impairment {
-            outbox.log(.memberImpaired(impairment))
-        }
-        for impairment in former where state.impairments[impairment.id] == nil {
-            outbox.log(.impairmentEnded(impairment.id))
+        for change in state.impairments.changes(since: former) {
+            if let impairment = change.new {
+                outbox.log(.memberImpaired(impairment))
+            } else if let ended = change.old {
+                outbox.log(.impairmentEnded(ended.id))
+            }
         }
     }
 }

@@ -132,9 +132,14 @@ extension ClusterState {
     ///
     /// - Parameter excluded: A member that cannot vote, but still counts for the cluster's size.
     func voterTarget(without excluded: NodeID? = nil) -> Int {
-        VoterPlan.voterCount(
-            settings.voters, nodes: nodes.count,
-            limit: nodes.count { $0.id != excluded && $0.voting != .never })
+        let wanted = VoterPlan.voterCount(settings.voters, nodes: nodes.count, limit: .max)
+        // Every view of every node asks, so stop counting as soon as there are enough.
+        var willing = 0
+        for node in nodes where node.id != excluded && node.voting != .never {
+            willing += 1
+            if willing == wanted { break }
+        }
+        return VoterPlan.voterCount(settings.voters, nodes: nodes.count, limit: willing)
     }
 
     /// How many of these nodes are not cut off from the node.

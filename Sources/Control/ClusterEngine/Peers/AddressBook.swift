@@ -8,6 +8,7 @@ import WireCodec
 /// then, and after a restart the applied state may list nobody. So the book also keeps what members
 /// say themselves and what the log on disk says.
 struct AddressBook: Sendable {
+    private var nodes = OrderedTable<ClusterNode>()
     /// The listed nodes by their ids in the Raft group.
     private var listed: [RaftID: NodeID] = [:]
     /// Addresses of members that the applied state does not list yet.
@@ -24,11 +25,18 @@ struct AddressBook: Sendable {
     // MARK: The log
 
     /// Updates the book after the nodes or addresses in the applied state have changed.
-    mutating func list(_ nodes: OrderedTable<ClusterNode>) {
-        listed = [:]
-        for node in nodes { listed[RaftID(node.raftID)] = node.id }
+    ///
+    /// - Returns: The nodes that have changed since the last call.
+    @discardableResult
+    mutating func list(_ nodes: OrderedTable<ClusterNode>) -> [OrderedTable<ClusterNode>.Change] {
+        let changes = nodes.changes(since: self.nodes)
+        self.nodes = nodes
+        let former = changes.compactMap { $0.old.map { RaftID($0.raftID) } }
+        for member in former { listed[member] = nil }
+        for node in changes.compactMap(\.new) { listed[RaftID(node.raftID)] = node.id }
+        for member in former where listed[member] == nil { newestBoots[member] = nil }
         movedTo = [:]
-        newestBoots = newestBoots.filter { listed[$0.key] != nil }
+        return changes
     }
 
     /// Takes up the members that the log on disk names. Its last entries may not be committed, but

@@ -83,14 +83,20 @@ extension ClusterEngine {
     /// feature level.
     package var deathNotice: DeathNotice? {
         guard clones.search == nil, state.featureLevel <= settings.highestLevel else { return nil }
-        let others = state.nodes.filter { $0.id != local.id && $0.address != .none }
-        let voters = others.filter { raft.configuration.isVoter(RaftID($0.raftID)) }
-        let rest = others.filter { !raft.configuration.isVoter(RaftID($0.raftID)) }
+        let configuration = raft.configuration
+        let voters = configuration.members.filter(configuration.isVoter)
+            .compactMap(addresses.node(of:)).sorted()
+        var receivers = voters.filter { $0 != local.id }.compactMap { state.nodes[$0]?.address }
+        receivers.removeAll { $0 == .none }
+        for node in state.nodes where node.id != local.id && node.address != .none {
+            guard receivers.count < DeathNotice.receiverLimit else { break }
+            if !voters.contains(node.id) { receivers.append(node.address) }
+        }
         var packet = gossip.deathNotice
         packet.streamEnd = replicatedShard(of: local.id, local.boot).map {
             StreamPosition(history: $0.primarySince, offset: 0)
         }
-        return DeathNotice(packet: packet, receivers: (voters + rest).map(\.address))
+        return DeathNotice(packet: packet, receivers: receivers)
     }
 
     /// The shard of which the log names this process as the primary; nil if there is none, or if

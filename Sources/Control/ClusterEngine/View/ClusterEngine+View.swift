@@ -12,7 +12,7 @@ extension ClusterEngine {
         var view = ClusterView(
             selfID: local.id, selfAddress: local.address, boot: local.boot, state: state,
             topologyHash: stateMachine.topologyHint.hash,
-            members: OrderedTable(gossip.memberReports),
+            members: gossip.reports,
             raft: raftView, gossip: gossip.counters, localHealthScore: gossip.healthScore,
             remembered: recovery.remembered)
         view.condition = condition

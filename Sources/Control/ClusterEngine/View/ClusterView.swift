@@ -14,7 +14,7 @@ package struct ClusterView: Sendable {
     /// Hash of the topology in `state`, as gossip carries it.
     package let topologyHash: UInt64
     /// Observed health of every other member.
-    package let members: OrderedTable<MemberReport>
+    package let members: MemberReports
     package let raft: RaftView
     package let gossip: GossipCounters
     /// How much this node doubts its own responsiveness (the local health score of Lifeguard, an
@@ -40,7 +40,7 @@ package struct ClusterView: Sendable {
 
     package init(
         selfID: NodeID, selfAddress: NodeAddress, boot: Boot, state: ClusterState,
-        topologyHash: UInt64 = 0, members: OrderedTable<MemberReport>, raft: RaftView,
+        topologyHash: UInt64 = 0, members: MemberReports, raft: RaftView,
         gossip: GossipCounters, localHealthScore: Int, remembered: ClusterState? = nil
     ) {
         self.selfID = selfID
@@ -53,6 +53,18 @@ package struct ClusterView: Sendable {
         self.gossip = gossip
         self.localHealthScore = localHealthScore
         self.remembered = remembered
+    }
+
+    /// Creates a view with reports that come from no failure detector.
+    package init(
+        selfID: NodeID, selfAddress: NodeAddress, boot: Boot, state: ClusterState,
+        topologyHash: UInt64 = 0, members: OrderedTable<MemberReport>, raft: RaftView,
+        gossip: GossipCounters, localHealthScore: Int, remembered: ClusterState? = nil
+    ) {
+        self.init(
+            selfID: selfID, selfAddress: selfAddress, boot: boot, state: state,
+            topologyHash: topologyHash, members: MemberReports(members), raft: raft, gossip: gossip,
+            localHealthScore: localHealthScore, remembered: remembered)
     }
 
     /// The view to show to operators. After a restart, a node without a leader shows the state on
@@ -109,7 +121,7 @@ package struct ClusterView: Sendable {
     package func health(of node: NodeID) -> MemberHealth {
         if node == selfID { return .alive }
         // No health report has arrived since the restart.
-        return members[node]?.health ?? (isStale ? .suspect : .alive)
+        return members.health(of: node) ?? (isStale ? .suspect : .alive)
     }
 
     /// Identifies the node's latest known process; ``Boot/none`` if this node has not heard of any.
@@ -147,14 +159,11 @@ package struct ClusterView: Sendable {
     package var impairments: [Impairment] { state.nodes.compactMap { impairment(of: $0.id) } }
 
     /// Members that are known to be gone. Other nodes may use their addresses now.
-    package var absentMembers: Set<NodeID> {
-        Set(members.lazy.filter(\.isAbsent).map(\.id))
-    }
+    package var absentMembers: Set<NodeID> { Set(members.absent) }
 
-    /// Compares ``absentMembers`` without building the sets. Both tables are in the order of ids.
+    /// Compares ``absentMembers`` without building the sets.
     package func hasSameAbsentMembers(as other: ClusterView) -> Bool {
-        members.lazy.filter(\.isAbsent).map(\.id)
-            .elementsEqual(other.members.lazy.filter(\.isAbsent).map(\.id))
+        members.absent == other.members.absent
     }
 
     /// Whether the views differ at most in times, counters and the progress of Raft's peers.
@@ -163,10 +172,8 @@ package struct ClusterView: Sendable {
         raft.withoutProgress == other.raft.withoutProgress && condition == other.condition
             && isStale == other.isStale && boot == other.boot && selfAddress == other.selfAddress
             && topologyHash == other.topologyHash && history?.restarts == other.history?.restarts
-            && members.elementsEqual(other.members) {
-                $0.id == $1.id && $0.health == $1.health && $0.boot == $1.boot
-            } && state == other.state && remembered == other.remembered
-            && preview?.revision == other.preview?.revision
+            && state == other.state && members.hasSameHealth(as: other.members)
+            && remembered == other.remembered && preview?.revision == other.preview?.revision
     }
 
     /// The Redis function libraries that clients can call. While a restarted node replays its log,
@@ -206,7 +213,7 @@ package struct ClusterView: Sendable {
     package var hasFullCoverage: Bool {
         state.slots.isComplete && !condition.isIsolated
             && state.shards.allSatisfy { shard in
-                service(of: shard).isPresent || state.slots.slots(of: shard.id).isEmpty
+                service(of: shard).isPresent || !state.slots.hasSlots(shard.id)
             }
     }
 }
@@ -221,10 +228,6 @@ extension RaftView {
         view.voterStatus.waits = []
         return view
     }
-}
-
-extension MemberReport {
-    fileprivate var isAbsent: Bool { health == .dead || health == .left }
 }
 
 /// Identifies a topology. The revision alone is not enough: a node with a wrong topology receives

@@ -3,13 +3,16 @@ package import RaftConsensus
 
 /// The routing table that says, for each slot, whether this node serves a command or redirects it.
 /// It is immutable and is replaced on every change, so all connections read it without a lock.
+///
+/// It holds sets for this node's own slots. A redirect is looked up in the cluster state when a
+/// client needs it, so building a snapshot takes no longer in a large cluster.
 package final class RoutingSnapshot: Sendable {
     /// Where one command goes.
     package enum Route: Equatable, Sendable {
         /// This node owns the slot; serve it while the lease holds.
         case here
-        /// Redirect with `MOVED` to the node that ``target(_:)`` returns for this index.
-        case moved(Int)
+        /// Redirect with `MOVED` to this node.
+        case moved(RedirectTarget)
         /// The command must wait, because this node is handing over the slot or migrating one of
         /// its keys.
         case paused
@@ -35,21 +38,14 @@ package final class RoutingSnapshot: Sendable {
     /// Revision at which this node became the primary of its shard; 0 while it is none.
     package let primarySince: Revision
     package let isReplica: Bool
-    /// One bit for each slot of the shard that this node replicates; empty on a primary.
-    private let replicated: [UInt64]
-    /// The route of each slot: 0 if it is unassigned, 1 if it is served here, one of the special
-    /// codes below, or else 2 plus an index into ``targets``.
-    private let owners: [UInt16]
-    /// One bit for each slot that is served here. Every command reads it, and unlike ``owners`` it
-    /// is small enough to stay in the processor's caches.
+    /// The slots of the shard that this node replicates; empty on a primary.
+    private let replicated: SlotSet
+    private let local: LocalSlots
+    /// One bit for each slot that is served here. Every command reads it.
     private let served: [UInt64]
-    private static let pausedCode = UInt16.max
-    private static let heldCode = UInt16.max - 1
-    private static let openCode = UInt16.max - 2
-    private static let goneCode = UInt16.max - 3
-    /// The value in ``owners`` for a slot that this node owns, but that an operation has closed to
-    /// clients (see ``closures``).
-    private static let closedCode = UInt16.max - 4
+    private let owners: Owners
+    /// The owners in a later state, which this node cannot apply.
+    private let laterOwners: Owners?
     /// The slots of the whole cluster that are closed to clients. Nearly always empty.
     package let closures: [ClosedRoute]
     /// The slots that are being migrated key by key (`CLUSTER SETSLOT`) from or to this node's
@@ -60,35 +56,66 @@ package final class RoutingSnapshot: Sendable {
     /// Slots that this node has proposed to take over in a migration. The source shard may learn of
     /// the commit first, and redirect clients here before this node knows that it owns them.
     package let claimed: SlotSet
-    /// The other primaries, to which clients are redirected.
-    private let targets: [RedirectTarget]
 
-    /// Makes the values of ``owners``, and collects the targets that they refer to.
-    private struct OwnerCoder {
-        let selfID: NodeID
-        let address: NodeAddress
-        let absent: Set<NodeID>
-        var targets: [RedirectTarget] = []
+    /// The slots for which this node redirects nobody.
+    private struct LocalSlots {
+        /// Those that it serves, unless they are ``held``.
+        var free: SlotSet
+        /// Those that an operation has closed to clients.
+        let closed: SlotSet
+        /// Those that are being handed over.
+        let paused: SlotSet
+        /// Those whose keys are leaving one by one.
+        let open: SlotSet
+        /// Those of ``free`` whose commands wait while a key is sent to another server.
+        var held = SlotSet()
 
-        mutating func codes(
-            of runs: [(range: SlotRange, shard: ShardID)], in state: ClusterState
-        ) -> [(slots: ClosedRange<Int>, code: UInt16)] {
-            var known: [ShardID: UInt16] = [:]
-            return runs.map { range, shard in
-                let code = known[shard] ?? makeCode(of: state.shards[shard]?.primary, in: state)
-                known[shard] = code
-                return (range.start.index...range.end.index, code)
-            }
+        /// A slot that is in several of the sets counts for the last of them.
+        ///
+        /// - Parameter lost: Slots that other nodes serve in a later state.
+        init(owning own: SlotSet, closed: SlotSet, paused: SlotSet, open: SlotSet, lost: SlotSet) {
+            var paused = paused
+            if Mutant.pausedStillServes.isPlanted { paused = SlotSet() }
+            let rest = own.subtracting(paused).subtracting(open).subtracting(lost)
+            free = rest.subtracting(closed)
+            self.closed = rest.intersection(closed)
+            self.paused = paused.subtracting(open).subtracting(lost)
+            self.open = open.subtracting(lost)
         }
 
-        private mutating func makeCode(of id: NodeID?, in state: ClusterState) -> UInt16 {
-            if id == selfID { return 1 }
-            guard let id, let primary = state.nodes[id], !absent.contains(id),
-                primary.address != .none, primary.address.resp != address.resp
-            else { return goneCode }
-            let code = UInt16(2 + targets.count)
-            targets.append(RedirectTarget(primary))
-            return code
+        var servedBits: [UInt64] {
+            let served = free.subtracting(held)
+            return (0..<HashSlot.count / 64).map { served.word($0) }
+        }
+    }
+
+    /// Finds the primary of a slot in one cluster state.
+    private struct Owners {
+        private let slots: SlotMap
+        private let shards: OrderedTable<Shard>
+        private let nodes: OrderedTable<ClusterNode>
+        private let selfID: NodeID
+        private let address: NodeAddress
+        private let absent: Set<NodeID>
+
+        init(in state: ClusterState, selfID: NodeID, at address: NodeAddress, absent: Set<NodeID>) {
+            slots = state.slots
+            shards = state.shards
+            nodes = state.nodes
+            self.selfID = selfID
+            self.address = address
+            self.absent = absent
+        }
+
+        /// The route to another node; nil if the slot is unassigned or this node's own.
+        func route(_ slot: HashSlot) -> Route? {
+            guard let shard = slots.owner(of: slot) else { return nil }
+            guard let id = shards[shard]?.primary else { return .primaryGone }
+            if id == selfID { return nil }
+            guard let primary = nodes[id], !absent.contains(id), primary.address != .none,
+                primary.address.respPort != address.respPort || primary.address.host != address.host
+            else { return .primaryGone }
+            return .moved(RedirectTarget(primary))
         }
     }
 
@@ -110,7 +137,6 @@ package final class RoutingSnapshot: Sendable {
         at address: NodeAddress = .none, absent: Set<NodeID> = [],
         remembered: ClusterSettings? = nil, preview: ClusterState? = nil
     ) {
-        let runs = state.slots.runs
         let shard = state.nodes[selfID].flatMap { state.shards[$0.shard] }
         let isPrimary = shard?.primary == selfID
         let paused = isPrimary ? state.slotsChangingHands { $0.source == shard?.id } : SlotSet()
@@ -124,31 +150,17 @@ package final class RoutingSnapshot: Sendable {
         hasPausedSlots = !paused.isEmpty
         claimed = SlotSet()
         closures = state.closures.map { ClosedRoute($0, in: state) }
-        var coder = OwnerCoder(selfID: selfID, address: address, absent: absent)
-        let codes = coder.codes(of: runs, in: state)
-        let laterCodes = preview.map { coder.codes(of: $0.slots.runs, in: $0) } ?? []
-        owners = [UInt16](unsafeUninitializedCapacity: HashSlot.count) { owners, count in
-            owners.initialize(repeating: 0)
-            for (slots, code) in codes { owners[slots].update(repeating: code) }
-            for slot in state.closedSlots.slots where owners[slot.index] == 1 {
-                owners[slot.index] = Self.closedCode
-            }
-            var waiting = paused
-            if Mutant.pausedStillServes.isPlanted { waiting = SlotSet() }
-            for slot in waiting.slots { owners[slot.index] = Self.pausedCode }
-            for route in openRoutes where route.role == .source {
-                owners[route.id.index] = Self.openCode
-            }
-            for (slots, code) in laterCodes where code != 1 {
-                owners[slots].update(repeating: code)
-            }
-            if Mutant.stagingServed.isPlanted {
-                for slot in expected.slots { owners[slot.index] = 1 }
-            }
-            count = HashSlot.count
-        }
-        served = Self.servedBits(of: owners)
-        targets = coder.targets
+        let ofShard = shard.map { state.slots.slots(of: $0.id) } ?? SlotSet()
+        let leaving = SlotSet(openRoutes.filter { $0.role == .source }.map { SlotRange($0.id) })
+        let lost = preview.map { $0.slots.assigned.subtracting($0.slots(servedBy: selfID)) }
+        var local = LocalSlots(
+            owning: isPrimary ? ofShard : SlotSet(), closed: state.closedSlots, paused: paused,
+            open: leaving, lost: lost ?? SlotSet())
+        if Mutant.stagingServed.isPlanted { local.free = local.free.union(expected) }
+        self.local = local
+        served = local.servedBits
+        owners = Owners(in: state, selfID: selfID, at: address, absent: absent)
+        laterOwners = preview.map { Owners(in: $0, selfID: selfID, at: address, absent: absent) }
         parameters = state.settings.parameters
         let settings = state.hasDatabases ? state.settings : remembered ?? state.settings
         keyspace = settings.keyspace
@@ -158,9 +170,9 @@ package final class RoutingSnapshot: Sendable {
         // no new routing is published then.
         primarySince = isPrimary ? shard?.configEpoch ?? 0 : 0
         isReplica = shard.map { $0.primary != selfID } ?? false
-        replicated = isReplica ? Self.bits(of: runs, in: shard?.id) : []
+        replicated = isReplica ? ofShard : SlotSet()
         let isListed = state.nodes[selfID]?.raftID == member.rawValue
-        let kept = Self.keptSlots(of: shard?.id, importing: imports, in: state)
+        let kept = ofShard.union(SlotSet(imports.map { SlotRange($0.slot) }))
         owned = OwnedSlots(
             number: number, cluster: state.id, keyspace: state.settings.keyspace,
             revision: state.revision, memberSince: member.rawValue,
@@ -180,14 +192,13 @@ package final class RoutingSnapshot: Sendable {
 
     private init(_ other: RoutingSnapshot, holding slots: SlotSet, claiming claimed: SlotSet) {
         self.claimed = claimed
-        var owners = other.owners
-        for index in owners.indices where owners[index] == Self.heldCode { owners[index] = 1 }
-        for slot in slots.slots where owners[slot.index] == 1 {
-            owners[slot.index] = Self.heldCode
-        }
-        hasPausedSlots = owners.contains { $0 >= Self.heldCode }
-        self.owners = owners
-        served = Self.servedBits(of: owners)
+        var local = other.local
+        local.held = slots.intersection(local.free)
+        hasPausedSlots = !local.paused.isEmpty || !local.held.isEmpty
+        self.local = local
+        served = local.servedBits
+        owners = other.owners
+        laterOwners = other.laterOwners
         owned = other.owned
         closures = other.closures
         openRoutes = other.openRoutes
@@ -198,54 +209,17 @@ package final class RoutingSnapshot: Sendable {
         primarySince = other.primarySince
         isReplica = other.isReplica
         replicated = other.replicated
-        targets = other.targets
-    }
-
-    /// The slots whose keys this node keeps: those of its shard, and those that the shard is
-    /// importing key by key.
-    private static func keptSlots(
-        of shard: ShardID?, importing imports: [OpenSlot], in state: ClusterState
-    ) -> SlotSet {
-        var kept = shard.map { state.slots.slots(of: $0) } ?? SlotSet()
-        for open in imports { kept.insert(open.slot) }
-        return kept
-    }
-
-    private static func bits(
-        of runs: [(range: SlotRange, shard: ShardID)], in shard: ShardID?
-    ) -> [UInt64] {
-        var bits = [UInt64](repeating: 0, count: HashSlot.count / 64)
-        for run in runs where run.shard == shard {
-            for index in run.range.start.index...run.range.end.index {
-                bits[index / 64] |= 1 << UInt64(index % 64)
-            }
-        }
-        return bits
-    }
-
-    private static func servedBits(of owners: [UInt16]) -> [UInt64] {
-        (0..<HashSlot.count / 64).map { word in
-            var bits: UInt64 = 0
-            for bit in 0..<64 where owners[word * 64 + bit] == 1 { bits |= 1 &<< UInt64(bit) }
-            return bits
-        }
     }
 
     /// Whether this node is a replica of the slot's shard.
-    package func isReplicatedHere(_ slot: HashSlot) -> Bool {
-        !replicated.isEmpty && replicated[slot.index / 64] & 1 << UInt64(slot.index % 64) != 0
-    }
+    package func isReplicatedHere(_ slot: HashSlot) -> Bool { replicated.contains(slot) }
 
     /// Where a command for the slot goes according to the topology. The lease is not checked.
     package func route(_ slot: HashSlot) -> Route {
-        switch owners[slot.index] {
-        case 0: .unassigned
-        case 1, Self.closedCode: .here
-        case Self.heldCode...: .paused
-        case Self.openCode: .open
-        case Self.goneCode: .primaryGone
-        case let code: .moved(Int(code) - 2)
-        }
+        if isOwnedHere(slot) { return .here }
+        if isPaused(slot) { return .paused }
+        if local.open.contains(slot) { return .open }
+        return laterOwners?.route(slot) ?? owners.route(slot) ?? .unassigned
     }
 
     /// Whether a node whose lease runs until `deadline` may serve what it owns.
@@ -262,7 +236,7 @@ package final class RoutingSnapshot: Sendable {
 
     /// Whether this node owns the slot, which may be closed to clients.
     package func isOwnedHere(_ slot: HashSlot) -> Bool {
-        isServedHere(slot) || owners[slot.index] == Self.closedCode
+        isServedHere(slot) || local.closed.contains(slot)
     }
 
     /// Whether an operation has closed the slot, to all commands or to writes.
@@ -272,7 +246,7 @@ package final class RoutingSnapshot: Sendable {
 
     /// Whether commands for this slot wait, because the slot is being handed to another shard or
     /// one of its keys is being migrated.
-    package func isPaused(_ slot: HashSlot) -> Bool { owners[slot.index] >= Self.heldCode }
+    package func isPaused(_ slot: HashSlot) -> Bool { local.paused.contains(slot) || isHeld(slot) }
 
     /// Whether the log may have given this node the slot, and the node has not heard of it yet.
     package func isClaimed(_ slot: HashSlot) -> Bool {
@@ -280,7 +254,7 @@ package final class RoutingSnapshot: Sendable {
     }
 
     /// Whether commands for this slot wait while one of its keys is sent to another server.
-    package func isHeld(_ slot: HashSlot) -> Bool { owners[slot.index] == Self.heldCode }
+    package func isHeld(_ slot: HashSlot) -> Bool { local.held.contains(slot) }
 
     /// This node's role in the key-by-key migration of the slot; nil if there is no such migration,
     /// or it does not involve this node.
@@ -291,24 +265,22 @@ package final class RoutingSnapshot: Sendable {
     package var lastOpening: Revision { openRoutes.lazy.map(\.opening).max() ?? 0 }
 
     package var hasOpenSlots: Bool { !openRoutes.isEmpty }
-
-    package func target(_ index: Int) -> RedirectTarget { targets[index] }
 }
 
 /// The address of a node in a redirect. TLS clients are sent to its TLS port, and others to its
 /// plain port.
-package struct RedirectTarget: Sendable {
-    private let plain: String
-    private let tls: String
+package struct RedirectTarget: Equatable, Sendable {
+    private let plain: NodeAddress
+    private let tls: NodeAddress
 
     package init(_ node: ClusterNode) {
         let node = node.forClients
-        plain = node.address.resp
-        tls = node.address(forTLS: true).resp
+        plain = node.address
+        tls = node.address(forTLS: true)
     }
 
     /// The address as `host:port`.
-    package func text(forTLS isTLS: Bool) -> String { isTLS ? tls : plain }
+    package func text(forTLS isTLS: Bool) -> String { isTLS ? tls.resp : plain.resp }
 }
 
 /// Slots that an operation has closed to clients.

@@ -26,7 +26,7 @@ final class MessageLoop: @unchecked Sendable {
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     private let loop: any EventLoop
     private let isStopped = Mutex(false)
-    private let peers = Mutex<[MessagePeer]>([])
+    private let peers = Mutex(MessagePeerWatch())
     private var plan: DataControl.Planner?
     private var connections: [MessageLink: DataConnection<MessageLink>] = [:]
     /// Links that wait for the address of their node.
@@ -52,12 +52,7 @@ final class MessageLoop: @unchecked Sendable {
 
     /// The caller does not wait for the lock of the relay, which a client may hold.
     func follow(_ view: ClusterView) {
-        let new = view.messagePeers
-        let isChanged = peers.withLock { peers in
-            defer { peers = new }
-            return peers != new
-        }
-        guard isChanged else { return }
+        guard let new = peers.withLock({ $0.follow(view) ? $0.peers : nil }) else { return }
         execute {
             self.relay.follow(new)
             self.requestStep()

@@ -33,9 +33,8 @@ final class TopologyReplies: Sendable {
         var basis: Basis?
         /// `basis` is that of the view of this generation, or of a later one.
         var generation: UInt64 = 0
-        /// The reports that `basis` was last compared with. Kept, so that no other array can have
-        /// their address: the same address means the same reports.
-        var reports: [MemberReport] = []
+        /// The reports that `basis` was last compared with.
+        var reports: MemberReports?
         /// By kind, version and kind of port.
         var replies = [[UInt8]?](repeating: nil, count: 4 * Kind.allCases.count)
     }
@@ -113,20 +112,16 @@ extension Request {
 extension TopologyReplies.Cache {
     /// Forgets the replies when they no longer show the view.
     fileprivate mutating func follow(_ view: ClusterView) {
-        let reports = view.members.elements
-        if sameStorage(reports, self.reports), basis?.topology == view.topologyVersion { return }
-        self.reports = reports
+        let former = exchange(&reports, with: view.members)
+        // A member without a report counts as suspect only while the view is stale.
+        if !view.isStale, basis?.topology == view.topologyVersion,
+            former?.hasSameHealth(as: view.members) == true
+        {
+            return
+        }
         let basis = TopologyReplies.Basis(view)
         guard basis != self.basis else { return }
         self.basis = basis
         for index in replies.indices { replies[index] = nil }
-    }
-}
-
-private func sameStorage(_ left: [MemberReport], _ right: [MemberReport]) -> Bool {
-    left.withUnsafeBufferPointer { left in
-        right.withUnsafeBufferPointer { right in
-            left.baseAddress == right.baseAddress && left.count == right.count
-        }
     }
 }

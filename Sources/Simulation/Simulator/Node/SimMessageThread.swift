@@ -26,7 +26,8 @@ final class SimMessageThread: @unchecked Sendable {
     private static let stepDelay: Int64 = 100_000
 
     let relay: MessageRelay
-    private(set) var peers: [MessagePeer] = []
+    private var peerWatch = MessagePeerWatch()
+    var peers: [MessagePeer] { peerWatch.peers }
     private(set) var topics: Set<Topic> = []
     /// The subscriptions without a confirmation, and when they began. The oldest is first.
     private(set) var unconfirmed: [(topic: Topic, since: Instant)] = []
@@ -98,9 +99,8 @@ final class SimMessageThread: @unchecked Sendable {
     // MARK: The cluster and the links
 
     func follow(_ view: ClusterView) {
-        let new = view.messagePeers
-        guard new != peers else { return }
-        peers = new
+        guard peerWatch.follow(view) else { return }
+        let new = peerWatch.peers
         sharesSince = Dictionary(
             uniqueKeysWithValues: new.filter(\.sharesShard).map {
                 ($0.node, sharesSince[$0.node] ?? now)

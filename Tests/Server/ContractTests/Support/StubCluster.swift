@@ -239,7 +239,8 @@ final class StubCluster: ControlPlane {
             let outcome = change(&cluster, revision)
             state.history.record(cluster, at: Self.entry(revision), time: Self.created)
             state.view = Self.view(
-                cluster, applied: revision, members: state.view.members, raft: state.view.raft
+                cluster, applied: revision, members: OrderedTable(state.view.members),
+                raft: state.view.raft
             ).of(selfID, with: state.history)
             published.publish(state.view, at: now())
             return EngineAnswer.applied(outcome, revision: revision)
@@ -355,14 +356,14 @@ extension ClusterView {
     func with(_ change: (inout RaftView) -> Void) -> ClusterView {
         var raft = raft
         change(&raft)
-        return with(raft, members)
+        return with(raft, OrderedTable(members))
     }
 
     /// The same as another member sees it, with the events of its log.
     fileprivate func of(_ node: NodeID, with history: EventHistory) -> ClusterView {
         var view = self
         if node != selfID {
-            var members = members
+            var members = OrderedTable(members)
             members[node] = nil
             members[selfID] = MemberReport(id: selfID, health: .alive, boot: boot, since: .zero)
             view = ClusterView(
@@ -379,7 +380,7 @@ extension ClusterView {
     func losing(_ node: NodeID) -> ClusterView { observing(node, .dead) }
 
     private func observing(_ node: NodeID, _ health: MemberHealth) -> ClusterView {
-        var members = members
+        var members = OrderedTable(members)
         members[node] = MemberReport(id: node, health: health, boot: 2, since: .zero)
         return with(raft, members)
     }
