@@ -32,7 +32,7 @@ import WireCodec
         let batch = buffer.take(.change)
         for _ in 0..<2 {
             draft.apply(.audit(batch))
-            history.record(draft.state, at: .unknown, time: 1)
+            history.record(draft.state, at: draft.position, time: 1)
         }
         return history.events.compactMap {
             if case .keysFlushed(let flush) = $0.change { flush } else { nil }
