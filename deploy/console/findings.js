@@ -64,6 +64,8 @@ function cardOf(isIncluded) {
 
 const withOr = (parts) => parts.map((part, index) => [index > 0 && muted("or"), part]);
 
+const fact = (text) => el("li", `${capitalized(withAddresses(text))}.`);
+
 function finding(found) {
   const { id, code, severity, subject, started_at, evidence, remedy, commands, requests } = found;
   const advice = `${capitalized(withAddresses(remedy))}.`;
@@ -86,6 +88,7 @@ function finding(found) {
         muted("since ", time(started_at)),
       ),
       el("p", `${capitalized(withAddresses(evidence))}.`),
+      found.facts && el("ul", found.facts.map(fact)),
       el("p.muted", advice),
       commands.length > 0 &&
         el("details", el("summary", "Commands"), joined(commands.map(commandBlock))),

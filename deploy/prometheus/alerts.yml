@@ -97,6 +97,18 @@ groups:
           runbook_url: deploy/docs/runbooks.md#leaderflapping
           summary: "{{ $labels.job }} has elected {{ $value }} leaders within 15 minutes"
           action: "Check for slow disks, CPU saturation and packet loss."
+      # Only the leader's view counts, because a node that is cut off sees the other zones as down.
+      - alert: ZoneDown
+        expr: >
+          max by (job, zone) (ember_zone_down and on (job, instance) ember_raft_is_leader == 1)
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#zonedown
+          summary: "Zone {{ $labels.zone }} of {{ $labels.job }} is down"
+          action: >-
+            Check the zone's power and network. GET /v1/cluster/findings shows what the loss means
+            for the shards.
       - alert: NodeDead
         expr: >
           max by (job) ((ember_cluster_nodes{health="dead"} - on (job, instance) group_left ()
@@ -260,10 +272,11 @@ groups:
           action: >-
             Check GET /v1/cluster/plan for the differences. In advise mode, apply the plan with POST
             /v1/cluster/plan.
-      # Pauses and slots that are not served have alerts of their own.
+      # Pauses, lost zones and slots that are not served have alerts of their own.
       - alert: AutopilotBlocked
         expr: >
-          max by (job, code) (ember_spec_blockers{code!~"paused|no_primary|slots_unassigned"}
+          max by (job, code) (
+          ember_spec_blockers{code!~"paused|no_primary|slots_unassigned|zone_down"}
           and on (job, instance) ember_raft_is_leader == 1) > 0
         for: 10m
         labels: { severity: ticket }

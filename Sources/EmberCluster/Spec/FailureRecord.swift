@@ -118,7 +118,7 @@ extension ClusterState {
     /// members than before, or none in their zone. An operator accepts the loss by removing those
     /// nodes explicitly.
     package var missingNodes: [FailureRecord] {
-        let count = countedMembers.count
+        let count = nodes.count(where: isCounted)
         return failures.filter { record in
             guard let tombstone = tombstones[record.id], tombstone.mayReturn,
                 !tombstone.preferences.isLeaving
@@ -153,13 +153,23 @@ extension ClusterState {
                 failures[record.id]?.endedAt = time
             }
         }
-        for node in failing { noteFailure(of: node, at: time, index) }
-        for node in stopped { noteFailure(of: node, isCleanStop: true, at: time, index) }
+        // Count the members once, because a lost zone brings hundreds of failures in one entry.
+        var upCount = nodes.count(where: countsAsUp)
+        for (position, id) in (failing + stopped).enumerated() {
+            guard let node = nodes[id] else { continue }
+            let wasUp = countsAsUp(node)
+            noteFailure(
+                of: id, isCleanStop: position >= failing.count, upCount: upCount, at: time, index)
+            if wasUp, !countsAsUp(node) { upCount -= 1 }
+        }
     }
 
     /// Records the start of a failure of the member, unless it is failing already.
+    ///
+    /// - Parameter upCount: The ``FailureRecord/memberCount``, if the caller knows it.
     mutating func noteFailure(
-        of id: NodeID, isCleanStop: Bool = false, at time: Int64, _ index: Revision
+        of id: NodeID, isCleanStop: Bool = false, upCount: Int? = nil, at time: Int64,
+        _ index: Revision
     ) {
         let last = failures[id]
         guard let spec = automation.spec, let node = nodes[id] else { return }
@@ -183,9 +193,7 @@ extension ClusterState {
         record.probation = probation ?? probationMin
         record.symptom = record.earlierLength > .zero ? last?.symptom ?? symptom : symptom
         record.zone = node.zone
-        record.memberCount = countedMembers.count {
-            failures[$0.id]?.isFailing != true || impairments[$0.id] != nil
-        }
+        record.memberCount = upCount ?? nodes.count(where: countsAsUp)
         failures[id] = record
     }
 
@@ -196,10 +204,14 @@ extension ClusterState {
         failures.removeAll { [nodes] in nodes[$0.id] == nil && !missing.contains($0.id) }
     }
 
-    /// The members that count for the cluster's size. It leaves out joins that may still be
-    /// withdrawn, and nodes whose address another one has taken.
-    private var countedMembers: [ClusterNode] {
-        nodes.filter { arrivals[$0.id] == nil && $0.address != .none }
+    /// Whether the member counts for the cluster's size. A join that may still be withdrawn does
+    /// not, nor does a node whose address another one has taken.
+    private func isCounted(_ node: ClusterNode) -> Bool {
+        arrivals[node.id] == nil && node.address != .none
+    }
+
+    private func countsAsUp(_ node: ClusterNode) -> Bool {
+        isCounted(node) && (failures[node.id]?.isFailing != true || impairments[node.id] != nil)
     }
 }
 

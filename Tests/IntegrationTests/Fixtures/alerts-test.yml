@@ -376,6 +376,32 @@ tests:
           - { labels: '{alertname="SpecNotConverged",goal="copies"}', value: 1 }
           - { labels: '{alertname="AutopilotBlocked",code="needs_nodes"}', value: 1 }
 
+  - name: zone c is cut off from minute 5 to 30, and its nodes see the other zones as down
+    interval: 1m
+    input_series:
+      - series: 'ember_raft_is_leader{job="z",instance="a"}'
+        values: '1x60'
+      - series: 'ember_raft_is_leader{job="z",instance="c"}'
+        values: '0x60'
+      - series: 'ember_zone_down{zone="c",job="z",instance="a"}'
+        values: '_x5 1x24 stale'
+      - series: 'ember_spec_blockers{code="zone_down",job="z",instance="a"}'
+        values: '0x4 1x24 0x30'
+      - series: 'ember_zone_down{zone="a",job="z",instance="c"}'
+        values: '_x5 1x24 stale'
+    promql_expr_test:
+      - expr: count by (alertname, severity, zone) (ALERTS{alertstate="firing",job="z"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="ZoneDown",severity="page",zone="c"}', value: 1 }
+      - expr: count by (alertname, severity, zone) (ALERTS{alertstate="firing",job="z"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="ZoneDown",severity="page",zone="c"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="z"})
+        eval_time: 31m
+        exp_samples: []
+
   - name: a node that is down is no trouble until its maintenance expires
     interval: 1m
     input_series:

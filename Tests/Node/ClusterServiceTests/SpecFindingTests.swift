@@ -176,20 +176,6 @@ struct SpecFindingTests {
         #expect(found.first?.commands.all == [.showMaintenance(id)])
     }
 
-    @Test func `the loss of a zone is one finding of bounded length`() async {
-        var draft = cluster(replicas: [1, 1, 1, 1, 1])
-        for number in 6...10 { draft.health[number] = .dead }
-        let rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
-        let found = rules.all.merged.filter { $0.code != .lowFailureTolerance }
-        #expect(found.map(\.code) == [.domainDown])
-        let clauses = found.first?.evidence.split(separator: "; ") ?? []
-        #expect(clauses.first == "all 5 nodes of zone b are down")
-        #expect(clauses.count { $0.contains("is dead") } == 3)
-        draft.health[10] = nil
-        let rest = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
-        #expect(rest.findings(.domainDown) == [])
-    }
-
     @Test func `a blocker that only the leader knows reaches the others in its report`()
         async throws
     {

@@ -31,7 +31,9 @@ import Testing
             let found = try await findings(api, "code=\(code.rawValue)")
             let finding = try #require(found.first { $0["subject"]?.string == subject }, "\(found)")
             // This cluster has slots, so a node that waits for its role is only a warning.
-            let severity = code == .notFormed ? .warning : code.severity
+            var severity = code == .notFormed ? .warning : code.severity
+            // The lost zone has two primaries without replicas.
+            if code == .domainDown { severity = .critical }
             #expect(finding["severity"]?.string == severity.rawValue)
             try await api.runCommands(of: finding)
             let after = try await subjects(api, code)

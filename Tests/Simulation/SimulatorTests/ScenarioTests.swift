@@ -45,6 +45,10 @@ import Testing
         #expect(try PassedRun(name, seed: 11).count(of: "plannerSteps") > 0)
     }
 
+    @Test func `spares stand in for a lost zone, and go when it is back`() throws {
+        #expect(try PassedRun("lost-zones", seed: 1).count(of: "plannerSteps") >= 2)
+    }
+
     private final class FinalState: Checker {
         var state: ClusterState?
 

@@ -37,9 +37,24 @@ extension Impact {
         return impact(of: step).risks(since: impact(of: step.baseline))
     }
 
+    /// The risks that a step would add to these shards, if it concerns no node outside them. The
+    /// rest of the cluster is not looked at, so risks to the quorum are left out.
+    static func risks(
+        of step: Step, within shards: [ShardID], in view: ClusterView, memory: [NodeID: NodeMemory]
+    ) -> [Risk] {
+        let view = view.excerpt(of: shards)
+        let chosen = Set(shards)
+        return Impact(of: step, on: chosen, in: view, memory: memory)
+            .risksOfShards(since: Impact(on: chosen, in: view, memory: memory))
+    }
+
     /// Returns each way in which this impact is worse than `before`. Shards with the same risk are
     /// named in one message.
     package func risks(since before: Impact) -> [Risk] {
+        risksOfShards(since: before) + risksOfCluster(since: before) + risksOfArchive(since: before)
+    }
+
+    private func risksOfShards(since before: Impact) -> [Risk] {
         let wanted = max(1, before.wantedReplicaCount)
         var found: [(risk: ShardRisk, shards: [ShardID])] = []
         for shard in shards {
@@ -52,12 +67,11 @@ extension Impact {
                 }
             }
         }
-        let ofShards = found.map { risk, shards in
+        return found.map { risk, shards in
             Risk(
                 code: risk.code, subject: "shard:\(shards[0])",
                 message: "\(shards.names) \(risk.predicate)", isKeyLoss: risk.isKeyLoss)
         }
-        return ofShards + risksOfCluster(since: before) + risksOfArchive(since: before)
     }
 
     private func risksOfArchive(since before: Impact) -> [Risk] {
@@ -95,7 +109,8 @@ extension Impact {
             risks.append(Risk(code: code, subject: "cluster:\(state.id)", message: message))
         }
         let served = before.shards.filter { $0.primary != nil }
-        let dropped = served.reduce(0) { $0 + $1.slots.intersection(state.slots.unassigned).count }
+        let free = state.slots.unassigned
+        let dropped = free.isEmpty ? 0 : served.reduce(0) { $0 + $1.slots.intersection(free).count }
         if dropped > 0 {
             let slots = dropped == 1 ? "a slot that is" : "\(dropped) slots that are"
             add(
@@ -218,12 +233,25 @@ private struct ShardChange {
     let shard: Impact.ShardState
     /// The number of in-sync replicas that a shard should have. Dropping below it gives a warning.
     let wanted: Int
+    private let former: Impact.ShardState?
+    private let sources: [Impact.ShardState]
 
-    private var former: Impact.ShardState? { before.shards[shard.id] }
-
-    private var sources: [Impact.ShardState] {
-        if let former, former.slots == shard.slots { return [former] }
-        return before.shards.filter { !$0.slots.intersection(shard.slots).isEmpty }
+    init(before: Impact, after: Impact, shard: Impact.ShardState, wanted: Int) {
+        self.before = before
+        self.after = after
+        self.shard = shard
+        self.wanted = wanted
+        former = before.shards[shard.id]
+        if let former, former.slots == shard.slots {
+            sources = [former]
+        } else {
+            let map = before.state.slots
+            var owners: [ShardID] = []
+            for slot in shard.slots.slots {
+                if let owner = map.owner(of: slot), owner != owners.last { owners.append(owner) }
+            }
+            sources = Set(owners).sorted().compactMap { before.shards[$0] }
+        }
     }
 
     var risks: [ShardRisk] { abandonedKeys + serviceRisks }

@@ -347,6 +347,9 @@ private struct Assessment {
     /// Explains why no spare helps the shard yet. A spare must reach the primary, and also the
     /// leader if it is to take the shard over.
     private func spareCause(for shard: Shard) -> Cause {
+        guard !state.cutLinks.isEmpty else {
+            return plan.freeSpareCount > 0 ? .awaitsSpare : .noSpare
+        }
         var peers = [shard.primary]
         if plan.nodes.contains(shard.primary), let leader = view.leader { peers.append(leader.id) }
         let links = state.nodes.compactMap { node -> CutLink? in

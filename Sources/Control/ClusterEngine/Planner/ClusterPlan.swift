@@ -45,8 +45,10 @@ package struct ClusterPlan: Hashable, Sendable {
             case noPrimary = "no_primary"
             /// No replica may become the primary.
             case noCandidate = "no_candidate"
-            /// More than a third of the nodes are down.
+            /// More than a third of the nodes are down, not counting those of one lost zone.
             case tooManyDown = "too_many_down"
+            /// A zone is lost, so no node is removed.
+            case zoneDown = "zone_down"
             /// Some slots have no owner, so any node may have the only copy of their keys.
             case slotsUnassigned = "slots_unassigned"
             /// An operator has paused the autopilot, or has cancelled its step.

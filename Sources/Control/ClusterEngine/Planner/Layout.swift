@@ -3,6 +3,7 @@ import GossipProtocol
 
 /// The planner's model of a cluster: which nodes make which shard, and which are spare.
 struct Layout {
+    /// It holds no references, because the planner copies members in its inner loops.
     struct Member {
         enum Status {
             case up
@@ -13,7 +14,9 @@ struct Layout {
             case lost
         }
 
-        let node: ClusterNode
+        let node: Traits
+        /// Nil if the node has not reported its memory.
+        let sizes: Sizes?
         let site: Site
         let status: Status
         /// For how long the node has been alive without being suspected; nil if it is not alive.
@@ -32,6 +35,11 @@ struct Layout {
         var isOnProbation = false
         /// Why the node is unfit as a replica although it is not lost; nil if it is fit.
         var defect: Defect?
+        /// Whether it has failed together with its zone. It may be back.
+        var hasFailedWithZone = false
+        /// Whether it has come back with its zone, and is not in sync yet or has not been up for
+        /// the repair wait.
+        var isSettling = false
 
         var id: NodeID { node.id }
         var domain: Int { site.domain }
@@ -41,6 +49,44 @@ struct Layout {
         /// Whether the planner may make this node a primary or a replica: it is up, not leaving and
         /// not defective.
         var isUsable: Bool { status == .up && !node.isLeaving && defect == nil }
+    }
+
+    /// What the planner reads of a ``ClusterNode``.
+    struct Traits {
+        let id: NodeID
+        let shard: ShardID
+        let revision: Revision
+        let promotion: PromotionRule
+        let isLeaving: Bool
+        let hasZone: Bool
+        let isInPreferredZone: Bool
+
+        init(_ node: ClusterNode, _ spec: ClusterSpec) {
+            id = node.id
+            shard = node.shard
+            revision = node.revision
+            promotion = node.promotion
+            isLeaving = node.isLeaving
+            hasZone = !node.zone.isEmpty
+            isInPreferredZone = spec.preferredZones.contains(node.zone)
+        }
+    }
+
+    /// The room that a node has, and the room that a copy of its keys needs. In bytes.
+    struct Sizes {
+        let capacity: Int
+        let diskRoom: Int
+        /// It leaves out the node's excess, because a cache may be slightly above its limit and
+        /// must still fit on a node with the same limit.
+        let neededMemory: Int
+        let neededDisk: Int
+
+        init(_ memory: NodeMemory) {
+            capacity = memory.capacity
+            diskRoom = memory.diskRoom ?? .max
+            neededMemory = memory.byteCount - memory.excess
+            neededDisk = memory.byteCount - memory.fixedByteCount
+        }
     }
 
     enum Defect: Equatable {
@@ -89,15 +135,15 @@ struct Layout {
 
     /// The cluster state as it will be after the steps that were planned so far.
     var state: ClusterState
-    var groups: [Group] = []
+    var groups: GroupTable
     /// Members with no slots and no replicas, also those that are down or leaving.
     var spares: [Member] = []
     /// The number of zone, host and domain names. A ``Site`` refers to them by numbers below this.
     let nameCount: Int
     let downCount: Int
-    /// The number of long-dead spares that are not removed because that would lower the number of
-    /// voters. They are left out when the planner checks whether too many nodes are down.
-    private(set) var keptVoterCount = 0
+    /// The long-dead spares that are not removed because that would lower the number of voters.
+    private(set) var keptVoters: [NodeID] = []
+    let zoneOutages: [ZoneOutage]
     /// Whether slots are on their way, by an operation or by a step of the plan.
     var isMoving: Bool
     var handoverCount = 0
@@ -115,12 +161,14 @@ struct Layout {
 
     /// Builds the model of the cluster as it is. Running handovers count as done at once, and
     /// running migrations after ``finishMoves(_:)``.
-    init(_ view: ClusterView, _ spec: ClusterSpec, at now: Instant) {
+    init(_ view: ClusterView, _ spec: ClusterSpec, memory: [NodeID: NodeMemory], at now: Instant) {
         state = view.state
+        zoneOutages = view.zoneOutages()
         let moves = state.movesUnderWay
         let targets = Set(moves.map(\.target))
         let slotCounts = state.slots.countsByShard
-        var census = Census(view, spec, at: now)
+        var census = Census(view, spec, memory, zoneOutages, at: now)
+        var groups: [Group] = []
         for shard in state.shards {
             let isServing = slotCounts[shard.id] != nil || targets.contains(shard.id)
             let members = census.members(of: shard, isServing: isServing, Self.urgentWait)
@@ -134,11 +182,12 @@ struct Layout {
             }
         }
         nameCount = census.nameCount
+        self.groups = GroupTable(groups, copyCount: state.copyCount(by: spec), nameCount: nameCount)
         zones = Set(state.nodes.map(\.zone)).subtracting([""]).sorted()
         let granted = state.nodesUnderMaintenance
         downCount = state.nodes.count { !view.health(of: $0.id).isPresent && granted[$0.id] == nil }
         isMoving = !moves.isEmpty
-        keptVoterCount = spares.count { $0.status == .lost && view.state.isNeededAsVoter($0.id) }
+        keptVoters = spares.filter { $0.status == .lost }.map(\.id).filter(state.isNeededAsVoter)
         for job in state.jobs where job.status == .running {
             follow(job, at: view.wallMilliseconds)
         }
@@ -160,16 +209,21 @@ struct Layout {
 
     // MARK: Queries
 
-    var serving: [Int] { groups.indices.filter { groups[$0].isServing } }
-    var idle: [Int] { groups.indices.filter { !groups[$0].isServing } }
-    var fullSyncCount: Int { groups.reduce(0) { $0 + $1.fullSyncCount } }
+    var serving: [Int] { groups.serving }
+    var idle: [Int] { groups.idle }
+    var fullSyncCount: Int { groups.fullSyncCount }
+    /// Whether a zone is down or is coming back.
+    var hasZoneOutage: Bool { zoneOutages.contains { $0.phase != .over } }
     var awayCount: Int { groups.reduce(0) { $0 + $1.members.count { $0.status == .away } } }
 
     func index(of shard: ShardID) -> Int? { groups.firstIndex { $0.id == shard } }
 
     // MARK: Changes
 
-    mutating func make(_ change: MemberChange) { _ = state.make(change, at: state.revision + 1) }
+    mutating func make(_ change: MemberChange) {
+        guard change.action != .remove else { return state.assume(removalOf: change.node) }
+        _ = state.make(change, at: state.revision + 1)
+    }
 
     mutating func handOver(_ index: Int, to successor: NodeID?) {
         let position = groups[index].members.firstIndex { $0.id == successor } ?? 0
@@ -209,10 +263,19 @@ private struct Census {
     /// so the planner does not.
     private let predecessors: Set<NodeID>
     private let maintenances: [NodeID: Maintenance.State]
+    private let memory: [NodeID: NodeMemory]
+    /// The nodes that have failed together with their zones, whether or not they are back.
+    private let zoneVictims: Set<NodeID>
 
-    init(_ view: ClusterView, _ spec: ClusterSpec, at now: Instant) {
+    init(
+        _ view: ClusterView, _ spec: ClusterSpec, _ memory: [NodeID: NodeMemory],
+        _ outages: [ZoneOutage], at now: Instant
+    ) {
         self.view = view
         self.spec = spec
+        self.memory = memory
+        zoneVictims = Set(
+            outages.flatMap { $0.returned.map(\.id) + ($0.phase == .over ? [] : $0.down) })
         time = now
         sites = SiteTable(failureDomain: spec.failureDomain)
         let newcomers = view.state.formation.newcomers.filter {
@@ -260,12 +323,19 @@ private struct Census {
         if Mutant.failedNodeLeadsAgain.isPlanted { isOnProbation = false }
         var status: Layout.Member.Status = health.isPresent ? .up : isLost ? .lost : .away
         if view.state.holdsLostKeys(node.id), view.state.holdsKeys(shard.id) { status = .away }
-        return Layout.Member(
-            node: node, site: sites.site(of: node), status: status,
+        var member = Layout.Member(
+            node: Layout.Traits(node, spec), sizes: memory[node.id].map(Layout.Sizes.init),
+            site: sites.site(of: node), status: status,
             aliveFor: health == .alive ? age : nil,
             downFor: view.health(of: node.id).isPresent ? nil : age,
             inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil,
             maintenance: maintenance, isOnProbation: isOnProbation)
+        if zoneVictims.contains(node.id), let record = view.state.failures[node.id] {
+            let isNew = record.healthyTime(at: view.wallMilliseconds) < spec.repairWait
+            member.hasFailedWithZone = true
+            member.isSettling = status == .up && (isNew || !isCopy)
+        }
+        return member
     }
 
     /// Whether the primary has the shard's keys. It may have restarted as another process without

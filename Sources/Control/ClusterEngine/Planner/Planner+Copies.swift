@@ -7,6 +7,7 @@ extension Planner {
     // MARK: Differences
 
     mutating func noteShapeDifferences() {
+        noteLostZones()
         for group in layout.groups where group.isServing {
             let count = group.copies.count
             if let member = group.members.first(where: { $0.maintenance == .granted }) {
@@ -90,7 +91,7 @@ extension Planner {
         var lacking = layout.serving.filter { expectedCopyCount(of: layout.groups[$0]) < copyCount }
         for count in 0..<copyCount where !lacking.isEmpty {
             for index in lacking where expectedCopyCount(of: layout.groups[index]) == count {
-                repair(index, among: lacking)
+                repair(index)
             }
             lacking.removeAll { expectedCopyCount(of: layout.groups[$0]) >= copyCount }
         }
@@ -175,7 +176,7 @@ extension Planner {
             let donor = layout.groups[index]
             guard donor.members.count(where: \.isUsable) > copyCount,
                 !donor.members.contains(where: { nodes.contains($0.id) }),
-                let replica = surplus(of: donor), replica.node.promotion != .mustNot,
+                let replica = surplus(of: donor, at: index), replica.node.promotion != .mustNot,
                 canJoin(replica, group)
             else { continue }
             return (index, replica.id)
@@ -185,7 +186,7 @@ extension Planner {
 
     /// Gives the shard one more replica: a spare, or else a member of a new shard that has no slots
     /// yet.
-    private mutating func repair(_ index: Int, among lacking: [Int]) {
+    private mutating func repair(_ index: Int) {
         guard layout.groups[index].primary.status == .up else { return }
         releaseFailedReplacement(in: index)
         guard !hasFailedReplacement(layout.groups[index]) else { return }
@@ -197,13 +198,15 @@ extension Planner {
             ? "\(group.members.count) of \(copyCount.of("copy", "copies"))"
             : "no replica that can confirm writes"
         let reason = gone.map(departure) ?? "\(group.name) has \(lack)"
-        if bestSpare(for: group) == nil, spec.shardCount != nil {
+        if !hasSpare(for: group), spec.shardCount != nil {
             let donor = layout.idle.last { donor in
                 layout.groups[donor].members.contains { $0.isUsable && canJoin($0, group) }
             }
             if let donor { dissolve(donor, for: .copies, because: reason) }
         }
-        guard let spare = bestSpare(for: group, among: lacking) else { return }
+        guard let spare = bestSpare(for: group, rivals: layout.groups.lackingMemberCounts) else {
+            return
+        }
         // Do not replace a defective replica by a spare with a recent defect while the shard has
         // its copies. Otherwise two slow nodes would replace each other for ever.
         if gone?.defect != nil, group.copies.count >= copyCount,
@@ -225,7 +228,7 @@ extension Planner {
     /// back-off, so that another spare can be tried.
     private mutating func releaseFailedReplacement(in index: Int) {
         let group = layout.groups[index]
-        guard hasFailedReplacement(group), bestSpare(for: group) != nil,
+        guard hasFailedReplacement(group), hasSpare(for: group),
             let shard = view.state.shards[group.id]
         else { return }
         let failed = group.replicas.filter { $0.defect != nil }
@@ -254,17 +257,20 @@ extension Planner {
     }
 
     /// Drops the replicas that the shard does not need. A replica that is only temporarily down is
-    /// kept, and so are extra replicas until the shard's maintenance windows are over.
+    /// kept, and so are extra replicas until the shard's maintenance windows are over, or until its
+    /// zone is back.
     mutating func trim(_ index: Int) {
         while true {
             let group = layout.groups[index]
             let usableCount = group.members.count(where: \.isUsable)
             guard usableCount >= copyCount || !group.isServing else { return }
-            let gone = group.replicas.first { !$0.isStaying && $0.status != .away }
+            let gone = group.replicas.first {
+                !$0.isStaying && $0.status != .away && !(group.isServing && isKeptForZone($0))
+            }
             if let gone {
                 drop(gone.id, from: index, for: .copies, because: departure(of: gone))
-            } else if usableCount > copyCount, !group.hasMaintenance,
-                let surplus = surplus(of: group)
+            } else if usableCount > copyCount, !group.hasMaintenance, !group.awaitsZone,
+                let surplus = surplus(of: group, at: index)
             {
                 let reason = "\(group.name) has more than \(copyCount.of("copy", "copies"))"
                 drop(surplus.id, from: index, for: .copies, because: reason)
@@ -322,8 +328,8 @@ extension Planner {
     /// Where a new member should be located, as the end of a message: " on another host".
     func whereabouts(beside group: Layout.Group) -> String {
         guard hasZones(group) else { return " on another host" }
-        let taken = group.staying.map(\.node.zone)
-        let free = layout.zones.filter { !taken.contains($0) }.prefix(4)
+        let taken = group.staying.compactMap { view.state.nodes[$0.id]?.zone }
+        let free = Array(layout.zones.lazy.filter { !taken.contains($0) }.prefix(4))
         return free.isEmpty ? " in another zone" : " in zone \(free.joined(separator: " or "))"
     }
 }

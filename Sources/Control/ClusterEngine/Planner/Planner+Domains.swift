@@ -17,8 +17,9 @@ extension Planner {
         let domainCount = Set(nodes.map(\.domain)).count
         let hasHosts = Set(nodes.map(\.site.host)).count > 1
         for group in layout.groups where group.isServing {
-            let sharesHost = hasHosts && isCrowded(group) && group.members.areOnOneHost
-            if sharesHost || isCrowded(group, within: domainCount) {
+            let sharesHost =
+                hasHosts && group.isCrowded(within: copyCount) && group.members.areOnOneHost
+            if sharesHost || group.isCrowded(within: min(copyCount, domainCount)) {
                 differ(.failureDomains, group.subject, crowding(of: group))
             }
         }
@@ -35,7 +36,9 @@ extension Planner {
     }
 
     private func crowding(of group: Layout.Group) -> String {
-        guard group.members.areOnOneHost, let host = group.staying.first?.node.host else {
+        guard group.members.areOnOneHost, let member = group.staying.first,
+            let host = view.state.nodes[member.id]?.host
+        else {
             return "members of \(group.name) share a \(hasZones(group) ? "zone" : "host")"
         }
         return "all copies of \(group.name) are on host \(host)"
@@ -68,7 +71,8 @@ extension Planner {
     /// return.
     private mutating func replaceReplica(in index: Int) -> Bool {
         let group = layout.groups[index]
-        guard let spare = bestSpare(for: group), separates(layout.spares[spare], group),
+        guard layout.spares.contains(where: { widens(group, $0.site) }),
+            let spare = bestSpare(for: group), separates(layout.spares[spare], group),
             !hasRecentDefect(layout.spares[spare])
         else { return false }
         add(spare: spare, to: index, for: .failureDomains, because: crowding(of: group))
@@ -90,11 +94,11 @@ extension Planner {
     private mutating func exchangeReplica(of index: Int) -> Bool {
         let group = layout.groups[index]
         // Every shard must have all its replicas, because a shard that lacks one would take the
-        // released replica for itself.
+        // released replica for itself. No copy is given up while a zone is lost.
         guard dependsOnOneHost(group), mayWaitForReplica(group, giving: 1),
             group.members.allSatisfy({ !hasRecentDefect($0) && !isImpaired($0) }),
-            layout.groups.allSatisfy({ !$0.isServing || $0.stayingCount >= copyCount }),
-            let replica = surplus(of: group)
+            layout.groups.lacking.isEmpty, !layout.hasZoneOutage,
+            let replica = surplus(of: group, at: index)
         else { return false }
         var trial = self
         trial.layout.groups[index].members.removeAll { $0.id == replica.id }
@@ -167,6 +171,10 @@ extension Planner {
     /// The donor loses no failure domain and no second host, and neither group loses a replica that
     /// may take over.
     private func donor(for needy: Layout.Group) -> Donor? {
+        // No replica helps a shard that is on several hosts, and in every domain that is in use.
+        guard needy.members.areOnOneHost || needy.domainCount < layout.groups.usedDomainCount else {
+            return nil
+        }
         let sites = Set(layout.spares.lazy.filter(\.isUsable).map(\.site))
         guard !sites.isEmpty else { return nil }
         func helps(_ replica: Layout.Member) -> Bool {
@@ -182,13 +190,15 @@ extension Planner {
             let mayHelp = group.replicas.contains { replica in
                 helps(replica) && sites.contains { group.keepsSpread(replacing: replica, by: $0) }
             }
-            guard mayHelp, isWhole(group), let position = bestSpare(for: group) else { continue }
+            guard mayHelp, group.isWhole(copyCount: copyCount), let position = bestSpare(for: group)
+            else { continue }
             var spare = layout.spares[position]
             spare.inSync = nil
             group.members.append(spare)
             // Check which replica this shard would release after taking the spare. If that were the
             // spare itself, successive plans would add and drop it for ever.
-            guard !hasRecentDefect(spare), let freed = surplus(of: group), freed.id != spare.id,
+            guard !hasRecentDefect(spare), let freed = surplus(of: group, at: index),
+                freed.id != spare.id,
                 helps(freed), layout.groups[index].keepsSpread(replacing: freed, by: spare.site),
                 (spare.node.promotion == .mustNot) == (freed.node.promotion == .mustNot)
             else { continue }
@@ -203,7 +213,9 @@ extension Planner {
 
     // MARK: Queries
 
-    func canSeparate(_ group: Layout.Group) -> Bool { isWhole(group) && isCrowded(group) }
+    private func canSeparate(_ group: Layout.Group) -> Bool {
+        group.canSeparate(copyCount: copyCount)
+    }
 
     /// Whether the loss of one host would leave the shard with fewer copies than a write needs.
     ///
@@ -214,26 +226,6 @@ extension Planner {
         return staying.contains { lost in
             staying.count { !$0.site.isOnHost(of: lost.site) } < floor
         }
-    }
-
-    private func isWhole(_ group: Layout.Group) -> Bool {
-        group.members.count == copyCount && group.members.allSatisfy(\.isUsable)
-            && !group.hasMaintenance
-    }
-
-    /// Whether some members of the shard share a failure domain. Members beyond the spec's number
-    /// of copies need no domain of their own.
-    ///
-    /// - Parameter limit: The most failure domains that are expected of the group.
-    private func isCrowded(_ group: Layout.Group, within limit: Int = .max) -> Bool {
-        let members = group.members
-        let domainCount = members.indices.count { index in
-            members[index].isStaying
-                && !members[..<index].contains {
-                    $0.isStaying && $0.domain == members[index].domain
-                }
-        }
-        return domainCount < min(group.stayingCount, copyCount, limit)
     }
 
     /// Whether the node can join the group, and would give it another failure domain or a second
@@ -251,7 +243,7 @@ extension Planner {
 
     /// Whether zones are the failure domains of the group's members.
     func hasZones(_ group: Layout.Group) -> Bool {
-        spec.failureDomain == .zone && group.members.contains { !$0.node.zone.isEmpty }
+        spec.failureDomain == .zone && group.members.contains(where: \.node.hasZone)
     }
 }
 
@@ -264,6 +256,31 @@ extension [Layout.Member] {
 }
 
 extension Layout.Group {
+    func canSeparate(copyCount: Int) -> Bool {
+        isWhole(copyCount: copyCount) && isCrowded(within: copyCount)
+    }
+
+    fileprivate func isWhole(copyCount: Int) -> Bool {
+        members.count == copyCount && members.allSatisfy(\.isUsable) && !hasMaintenance
+            && !awaitsZone
+    }
+
+    /// The number of failure domains of the staying members.
+    fileprivate var domainCount: Int {
+        members.indices.count { index in
+            members[index].isStaying
+                && !members[..<index].contains {
+                    $0.isStaying && $0.domain == members[index].domain
+                }
+        }
+    }
+
+    /// Whether some members of the shard share a failure domain.
+    ///
+    /// - Parameter limit: The most failure domains that are expected of the group. Members beyond
+    ///   the spec's number of copies need no domain of their own.
+    fileprivate func isCrowded(within limit: Int) -> Bool { domainCount < min(stayingCount, limit) }
+
     /// Whether the shard keeps its number of failure domains, and at least two hosts, if `replica`
     /// is replaced by a node at `site`.
     fileprivate func keepsSpread(replacing replica: Layout.Member, by site: Site) -> Bool {

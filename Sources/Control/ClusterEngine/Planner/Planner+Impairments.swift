@@ -20,8 +20,8 @@ extension Planner {
         for index in layout.groups.indices {
             let group = layout.groups[index]
             for position in group.replicas.indices {
-                layout.groups[index].members[position].defect = defect(
-                    of: group.members[position], in: group)
+                guard let defect = defect(of: group.members[position], in: group) else { continue }
+                layout.groups[index].members[position].defect = defect
             }
         }
         for index in layout.spares.indices {
@@ -114,10 +114,11 @@ extension Planner {
     private mutating func notePersistentFault(
         of member: Layout.Member, in group: Layout.Group, _ goal: Goal
     ) {
+        guard let cause = view.state.impairments[member.id]?.cause, cause != .primaryLostKeys else {
+            return
+        }
         let predecessors = predecessors(withFaultOf: member, in: group)
-        guard let cause = view.state.impairments[member.id]?.cause, cause != .primaryLostKeys,
-            let former = predecessors.first
-        else { return }
+        guard let former = predecessors.first else { return }
         let seconds = backoff(after: predecessors).components.seconds
         addBlocker(
             .impairmentPersists, goal, group.subject,
@@ -140,13 +141,15 @@ extension Planner {
         defer { layout = planned }
         for index in layout.serving {
             let group = layout.groups[index]
-            guard group.primary.status == .up, !group.isChanging,
+            let impairment = view.state.ownImpairment(of: group.primary.id)
+            guard impairment != nil || outage(of: group) == .memoryFull,
+                group.primary.status == .up, !group.isChanging,
                 !plan.steps.contains(where: { $0.job.isFailover(of: group.id) }),
                 view.state.pause(of: .failover, at: view.wallMilliseconds) == nil
             else { continue }
-            if let impairment = view.state.ownImpairment(of: group.primary.id) {
+            if let impairment {
                 relieve(index, of: impairment)
-            } else if outage(of: group) == .memoryFull {
+            } else {
                 handOverToLargerReplica(index)
             }
         }
@@ -191,7 +194,7 @@ extension Planner {
             $0.inSync != nil && view.state.impairments[$0.id]?.cause != .fsyncOverdue
         }
         return !view.state.requiresReplica(in: group.id) || outage(of: group) != nil
-            || followerCount > 1 || bestSpare(for: group) != nil
+            || followerCount > 1 || hasSpare(for: group)
     }
 
     private mutating func handOverToLargerReplica(_ index: Int) {
@@ -254,7 +257,7 @@ extension ClusterView {
         guard let spec = state.automation.spec else { return nil }
         let granted = state.nodesUnderMaintenance
         let all = state.nodes.map(\.id)
-        let known = all.filter { state.failures[$0]?.isFailing == true }
+        let known = Set(all.filter { state.failures[$0]?.isFailing == true })
         var failing: [NodeID] = []
         var stopped: [NodeID] = []
         for node in all where granted[node] == nil {

@@ -15,7 +15,8 @@ extension Planner {
 
     /// Whether the node has room for the keys of the group, and can get them from its primary.
     func canJoin(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
-        fits(member, group) && !view.state.isCut(member.id, from: group.primary.id)
+        fits(member, group)
+            && (view.state.cutLinks.isEmpty || !view.state.isCut(member.id, from: group.primary.id))
     }
 
     /// Returns a broken network link to the shard's primary that keeps an otherwise suitable spare

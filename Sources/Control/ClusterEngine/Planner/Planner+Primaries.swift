@@ -32,12 +32,12 @@ extension Planner {
 
     private mutating func preferZones() {
         guard !spec.preferredZones.isEmpty else { return }
+        var counts = [Int](repeating: 0, count: layout.nameCount)
+        for index in layout.serving { counts[layout.groups[index].primary.site.zone] += 1 }
         for index in layout.serving {
             let group = layout.groups[index]
             guard !isPreferred(group.primary), isMovable(group) else { continue }
             let reason = "the primary of \(group.name) is not in a preferred zone"
-            var counts = [Int](repeating: 0, count: layout.nameCount)
-            for other in layout.serving { counts[layout.groups[other].primary.site.zone] += 1 }
             let preferred = successors(in: group).filter(isPreferred)
             let sound = preferred.filter { isSound($0, group) }
             if sound.isEmpty, group.isTouched { continue }
@@ -55,6 +55,8 @@ extension Planner {
                 handOver(
                     index, to: successor, for: .primaries, because: reason,
                     isDeferred: group.isTouched)
+                counts[group.primary.site.zone] -= 1
+                counts[successor.site.zone] += 1
             } else {
                 let zones = spec.preferredZones.joined(separator: " or ")
                 explainNoSuccessor(
@@ -70,8 +72,10 @@ extension Planner {
     ///   wait too, because a part of a chain of handovers improves nothing.
     private mutating func spread(over scope: PrimarySpread.Scope, _ isDeferred: inout Bool) {
         var spread = PrimarySpread(over: scope, nameCount: layout.nameCount)
+        // A shard that waits for its zone keeps its primary, so that a spare that stands in for the
+        // zone remains a replica and can be released.
         let candidates = layout.groups.map { group in
-            group.isServing && isMovable(group)
+            group.isServing && isMovable(group) && !group.lacksZone
                 ? successors(in: group).filter { isSound($0, group) } : []
         }
         for index in layout.serving {
@@ -129,7 +133,5 @@ extension Planner {
         }
     }
 
-    private func isPreferred(_ member: Layout.Member) -> Bool {
-        spec.preferredZones.contains(member.node.zone)
-    }
+    private func isPreferred(_ member: Layout.Member) -> Bool { member.node.isInPreferredZone }
 }

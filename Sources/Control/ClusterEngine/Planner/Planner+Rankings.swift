@@ -29,15 +29,14 @@ extension Planner {
     ///
     /// - Parameters:
     ///   - group: Nil for the primary of a new shard.
-    ///   - lacking: The indices of the groups that also need spares.
+    ///   - rivals: For each failure domain, its staying members in the groups that need spares.
     func bestSpare(
-        for group: Layout.Group?, among lacking: [Int] = [], except excluded: Set<NodeID> = []
+        for group: Layout.Group?, rivals: [Int]? = nil, except excluded: Set<NodeID> = []
     ) -> Int? {
         let spares = layout.spares
         var sites = group?.staying.map(\.site) ?? []
         if Mutant.spareIgnoresDomain.isPlanted { sites = [] }
-        let capacity = group.flatMap { readings.memory[$0.primary.id]?.capacity } ?? .max
-        let supply = domainSupply(for: lacking)
+        let capacity = group?.primary.sizes?.capacity ?? .max
         var choice = Shortlist(
             spares.indices.filter { position in
                 let spare = spares[position]
@@ -55,18 +54,28 @@ extension Planner {
         // A failover needs a replica that may take over, that stays up, and whose clock is right.
         choice.prefer { spares[$0].node.promotion != .mustNot }
         choice.prefer { !spares[$0].isOnProbation }
-        choice.prefer { view.state.clockSkews[spares[$0].id] == nil }
+        let skewedNodes = Set(view.state.clockSkews.map(\.id))
+        choice.prefer { !skewedNodes.contains(spares[$0].id) }
         // A node with a cut link may be unable to take over, or to follow the next primary.
         let cutNodes = Set(view.state.cutLinks.flatMap(\.ends))
         choice.prefer { !cutNodes.contains(spares[$0].id) }
         // Prefer a spare with as much memory as the primary, whose keys can grow up to its limit.
-        choice.minimize { max(0, capacity - (readings.memory[spares[$0].id]?.capacity ?? .max)) }
+        choice.minimize { max(0, capacity - (spares[$0].sizes?.capacity ?? .max)) }
         choice.minimize { spares[$0].site.overlap(with: sites).rest }
         // Prefer a node that is a spare already to one that an earlier step of the plan must free
         // first.
         choice.prefer { !spares[$0].isTouched }
+        // Take from the domain that has the most spares and the most members in the groups that
+        // need spares, so that the last group can still get one from a domain that it lacks.
+        var supply = rivals ?? [Int](repeating: 0, count: layout.nameCount)
+        for spare in spares where spare.isUsable { supply[spare.domain] += 1 }
         choice.minimize { -supply[spares[$0].domain] }
         return choice.best
+    }
+
+    /// Whether ``bestSpare(for:rivals:except:)`` would find one.
+    func hasSpare(for group: Layout.Group) -> Bool {
+        layout.spares.contains { $0.isUsable && canJoin($0, group) }
     }
 
     private func mayBeginShard(_ spare: Layout.Member) -> Bool {
@@ -82,18 +91,6 @@ extension Planner {
         return record.hasShownDefect
     }
 
-    /// Counts, for each failure domain (zone or host), its spares plus its members in the shards
-    /// that need spares. Spares are taken from the domain with the highest count first, so that the
-    /// last shard can still get one from a domain that it lacks.
-    private func domainSupply(for lacking: [Int]) -> [Int] {
-        var counts = [Int](repeating: 0, count: layout.nameCount)
-        for spare in layout.spares where spare.isUsable { counts[spare.domain] += 1 }
-        for index in lacking where layout.groups[index].stayingCount < copyCount {
-            for member in layout.groups[index].staying { counts[member.domain] += 1 }
-        }
-        return counts
-    }
-
     /// The replica that should take its shard over.
     func bestSuccessor(among replicas: [Layout.Member]) -> Layout.Member? {
         var choice = Shortlist(replicas)
@@ -105,15 +102,19 @@ extension Planner {
     }
 
     /// The replica that the shard needs least, and that is therefore released first.
-    func surplus(of group: Layout.Group) -> Layout.Member? {
-        let others = layout.groups.filter { $0.isServing && $0.id != group.id }
-        let crowded = others.filter(canSeparate)
-        let lacking = others.filter { $0.stayingCount < copyCount }
+    ///
+    /// - Parameter group: The group at `index`, or a changed copy of it.
+    func surplus(of group: Layout.Group, at index: Int) -> Layout.Member? {
+        let groups = layout.groups
+        func isAny(of indices: [Int], _ holds: (Layout.Group) -> Bool) -> Bool {
+            indices.contains { $0 != index && holds(groups[$0]) }
+        }
         func shares(_ label: (Site) -> Int, _ member: Layout.Member) -> Bool {
             group.members.count { $0.isUsable && label($0.site) == label(member.site) } > 1
         }
         func addsDomain(_ member: Layout.Member, to other: Layout.Group) -> Bool {
-            !other.staying.contains { $0.domain == member.domain } && canJoin(member, other)
+            !other.members.contains { $0.isStaying && $0.domain == member.domain }
+                && canJoin(member, other)
         }
         var choice = Shortlist(group.replicas.filter(\.isUsable))
         choice.prefer { view.state.ownImpairment(of: $0.id) != nil }
@@ -122,26 +123,37 @@ extension Planner {
         choice.prefer { shares(\.domain, $0) }
         choice.prefer { member in !group.members.filter { $0.id != member.id }.areOnOneHost }
         choice.prefer { member in
-            lacking.contains {
+            isAny(of: groups.lacking) {
                 $0.members.areOnOneHost && !member.site.isOnHost(of: $0.primary.site)
             }
         }
         // A shard with two copies that needs both is waiting for a third host.
-        let dependent = lacking.filter { !$0.members.areOnOneHost && dependsOnOneHost($0) }
-        choice.prefer { member in dependent.contains { addsDomain(member, to: $0) } }
-        choice.prefer { member in crowded.contains { addsDomain(member, to: $0) } }
-        choice.prefer { member in crowded.contains { separates(member, $0) } }
+        choice.prefer { member in
+            isAny(of: groups.lacking) {
+                !$0.members.areOnOneHost && addsDomain(member, to: $0) && dependsOnOneHost($0)
+            }
+        }
+        choice.prefer { member in isAny(of: groups.crowded) { addsDomain(member, to: $0) } }
+        choice.prefer { member in isAny(of: groups.crowded) { separates(member, $0) } }
+        // After the outage of a zone, release the former spare, which has joined last. The criteria
+        // below would release the zone's own member, and leave that zone with nothing but spares.
+        if group.members.contains(where: \.hasFailedWithZone) {
+            choice.prefer { !$0.hasFailedWithZone }
+            choice.minimize { .max - $0.node.revision }
+        }
         // Prefer to release a replica that is not in sync yet, because no complete copy is lost.
         choice.prefer { $0.inSync == nil }
         choice.prefer(\.isOnProbation)
-        choice.prefer { member in lacking.contains { addsDomain(member, to: $0) } }
+        choice.prefer { member in isAny(of: groups.lacking) { addsDomain(member, to: $0) } }
         // Keep the replicas that would make good primaries.
         choice.prefer { $0.node.promotion == .mustNot }
         choice.prefer { shares(\.host, $0) }
-        choice.prefer { !spec.preferredZones.contains($0.node.zone) }
+        choice.prefer { !$0.node.isInPreferredZone }
         // Release the node whose failure domain is used by the most other shards.
         choice.minimize { member in
-            -others.count { $0.members.contains { $0.domain == member.domain } }
+            let own = groups[index]
+            let isCounted = own.isServing && own.members.contains { $0.domain == member.domain }
+            return (isCounted ? 1 : 0) - groups.shardCounts[member.domain]
         }
         return choice.best
     }

@@ -34,7 +34,7 @@ extension Planner {
         let kept = keepIdleGroups(upTo: wanted - count, because: reason)
         if count < wanted { form(wanted - count, from: kept, because: reason) }
         removeLostSpares()
-        layout.groups.removeAll(where: \.members.isEmpty)
+        layout.groups.removeEmptyGroups()
     }
 
     // MARK: Fewer
@@ -108,7 +108,8 @@ extension Planner {
         }
         for count in 1..<copyCount {
             for index in forming where layout.groups[index].stayingCount == count {
-                guard let spare = bestSpare(for: layout.groups[index], among: forming) else {
+                let rivals = memberCounts(ofPartial: forming)
+                guard let spare = bestSpare(for: layout.groups[index], rivals: rivals) else {
                     break
                 }
                 add(spare: spare, to: index, for: .shards, because: reason)
@@ -128,6 +129,17 @@ extension Planner {
             guard layout.groups[index].replicas.isEmpty else { continue }
             layout.spares.append(layout.groups[index].members.removeFirst())
         }
+    }
+
+    /// For each failure domain, its staying members in those of these groups that still lack some.
+    private func memberCounts(ofPartial indices: [Int]) -> [Int] {
+        var counts = [Int](repeating: 0, count: layout.nameCount)
+        for index in indices where layout.groups[index].stayingCount < copyCount {
+            for member in layout.groups[index].members where member.isStaying {
+                counts[member.domain] += 1
+            }
+        }
+        return counts
     }
 
     /// Adds the blocker that says why not all new shards can be formed.

@@ -3,6 +3,7 @@
 // choose steps, and the safety rules are in this file.
 
 @_spi(Mutants) import EmberCluster
+import RaftConsensus
 
 extension Planner {
     /// The most full syncs that one primary sends at a time.
@@ -21,8 +22,18 @@ extension Planner {
 
     // MARK: Risk
 
-    private func risks(of step: Impact.Step, on shard: ShardID) -> [Risk] {
-        Impact.risks(of: step, on: [shard], in: view, memory: readings.memory)
+    /// The risks of a change of members. Only the removal of a voter can cost the quorum, so all
+    /// other changes are judged on their shard alone, which takes constant time.
+    private func risks(of change: MemberChange) -> [Risk] {
+        let step = Impact.Step.changeMembers([change])
+        let node = view.state.nodes[change.node]
+        let isVoter = view.raft.members.contains { $0.isVoter && $0.id.rawValue == node?.raftID }
+        if change.action == .remove, isVoter {
+            return Impact.risks(of: step, on: [change.shard], in: view, memory: readings.memory)
+        }
+        return Impact.risks(
+            of: step, within: [change.shard, node?.shard ?? change.shard], in: view,
+            memory: readings.memory)
     }
 
     /// The risks of a handover. If the primary is impaired and only its own clock is wrong, the
@@ -33,7 +44,8 @@ extension Planner {
     ) -> [Risk] {
         let skews = view.state.clockSkews
         let isExcused = isUrgent && skews[group.primary.id] != nil && skews[successor] == nil
-        return risks(of: .handOver(group.id, to: successor), on: group.id)
+        let step = Impact.Step.handOver(group.id, to: successor)
+        return Impact.risks(of: step, within: [group.id], in: view, memory: readings.memory)
             .filter { !($0.isKeyLoss && isExcused) }
     }
 
@@ -117,17 +129,18 @@ extension Planner {
         layout.spares.removeAll { $0.status == .lost }
     }
 
-    /// Whether the node should be removed from the cluster: it has been down for too long, and
-    /// removing it would not lower the number of voters.
+    /// Whether the node should be removed from the cluster: it has been down for too long, no zone
+    /// has an outage, and removing it would not lower the number of voters.
     func isRemovable(_ member: Layout.Member) -> Bool {
-        if Mutant.voterRemoved.isPlanted { return member.status == .lost }
-        return member.status == .lost && !layout.state.isNeededAsVoter(member.id)
+        guard member.status == .lost, !layout.hasZoneOutage else { return false }
+        if Mutant.voterRemoved.isPlanted { return true }
+        return !layout.state.isNeededAsVoter(member.id)
     }
 
     private mutating func take(
         _ change: MemberChange, _ goal: Goal, isReady: Bool, _ reason: String
     ) {
-        let isReady = isReady && accept(risks(of: .changeMembers([change]), on: change.shard), goal)
+        let isReady = isReady && accept(risks(of: change), goal)
         layout.make(change)
         step(goal, .membership(change), isReady: isReady, because: reason)
     }
@@ -287,14 +300,10 @@ extension Planner {
     /// Whether the shard's keys fit into the node's memory and, unless it is a member of the shard
     /// already, onto its disk.
     func fits(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
-        guard group.isServing, let own = readings.memory[member.id],
-            let primary = readings.memory[group.primary.id]
-        else { return true }
-        // Leave out the primary's excess, because a cache may be slightly above its limit and must
-        // still fit on a node with the same limit.
-        let needed = primary.byteCount - primary.excess
-        let isMember = group.members.contains { $0.id == member.id }
-        return needed <= own.capacity
-            && (isMember || own.diskRoom ?? .max >= primary.byteCount - primary.fixedByteCount)
+        guard group.isServing, let own = member.sizes, let primary = group.primary.sizes else {
+            return true
+        }
+        return primary.neededMemory <= own.capacity
+            && (primary.neededDisk <= own.diskRoom || group.members.contains { $0.id == member.id })
     }
 }

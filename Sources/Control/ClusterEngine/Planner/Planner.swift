@@ -46,7 +46,7 @@ struct Planner {
         self.view = view
         self.readings = readings
         restraints = Restraints(in: view, spec)
-        layout = Layout(view, spec, at: now)
+        layout = Layout(view, spec, memory: readings.memory, at: now)
         markUnfitMembers()
     }
 
@@ -87,6 +87,7 @@ struct Planner {
             keepShardCount()
             if before == (plan.steps.count, layout.serving.count) { break }
         }
+        explainZoneOutages(in: present)
         noteWaits(in: present)
         notePersistentFaults(in: present)
         // If the autopilot only recommends the steps above, plan the primaries and the load for the
@@ -108,21 +109,20 @@ struct Planner {
             """)
     }
 
-    /// Holds back all steps while the autopilot is paused or more than a third of the nodes are
-    /// down. So many failures mean a partition or a lost zone, and new copies would only burden the
-    /// remaining nodes.
+    /// Holds back all steps while the autopilot is paused, or too many nodes are down.
     private mutating func applyBrakes(to goal: Goal) {
-        let down = layout.downCount - layout.keptVoterCount
-        let all = view.state.nodes.count - layout.keptVoterCount
-        var isMassFailure = down * 3 > all
-        if Mutant.massFailureRepaired.isPlanted { isMassFailure = false }
+        var failure = massFailure
+        if Mutant.massFailureRepaired.isPlanted { failure = nil }
         if let pause = view.state.pause(of: .autopilot, at: view.wallMilliseconds) {
             addBlocker(.paused, goal, wholeCluster, "the autopilot is paused: \(pause.reason)")
-        } else if isMassFailure {
+        } else if let (down, all, zone) = failure {
+            let scope = zone.map { "besides those of zone \($0), " } ?? ""
             addBlocker(
                 .tooManyDown, goal, wholeCluster,
-                "\(down) of \(all) nodes are down, which is more than a third; start them, remove "
-                    + "them, or add spares")
+                """
+                \(scope)\(down) of \(all) nodes are down, which is more than a third; start them, \
+                remove them, or add spares
+                """)
         } else {
             return
         }

@@ -100,6 +100,13 @@ package struct ClusterView: Sendable {
         return outcome == .changed ? view : nil
     }
 
+    /// The view with only these shards and their members in its state.
+    func excerpt(of shards: [ShardID]) -> ClusterView {
+        var view = self
+        view.state = state.excerpt(of: shards)
+        return view
+    }
+
     /// This node's entry in the state; nil until the node has applied its own admission.
     package var selfNode: ClusterNode? { state.nodes[selfID] }
 

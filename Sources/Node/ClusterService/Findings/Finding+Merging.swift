@@ -33,12 +33,12 @@ extension [Finding] {
             self[position].wholeIDs.lazy.compactMap { positions[$0] }.first.map(root) ?? position
         }
         var findings = self
-        // Count the merged findings by code in order to limit the text, because the loss of a zone
-        // can explain hundreds of them.
+        // Count the merged findings by code in order to limit the text, because one cause can
+        // explain hundreds of them.
         var counts: [Int: [Finding.Code: Int]] = [:]
         for part in indices where root(of: part) != part {
-            guard let clause = self[part].clause else { continue }
             let whole = root(of: part)
+            guard let clause = self[part].clause, self[whole].facts.isEmpty else { continue }
             let code = self[part].code
             let count = counts[whole]?[code] ?? 0
             counts[whole, default: [:]][code] = count + 1

@@ -64,8 +64,10 @@ package struct Finding: Hashable, Sendable {
         /// zone has no nodes left. The finding ends when a replacement joins, or when you remove
         /// the lost node permanently.
         case nodeMissing = "node_missing"
-        /// All nodes of a zone or a host are down. This is reported only for a zone or host with
-        /// more than one node.
+        /// More than two thirds of the nodes of a zone, or all nodes of a host, are down. This is
+        /// reported only for a zone or host with more than one node. A zone's finding lists the
+        /// consequences as `facts`, and is critical while a shard is unavailable or refuses writes
+        /// because of it.
         case domainDown = "domain_down"
         /// Nodes in a granted maintenance window are down or are catching up.
         case underMaintenance = "under_maintenance"
@@ -273,6 +275,9 @@ package struct Finding: Hashable, Sendable {
     package var since: Int64?
     /// What was observed, worded so that it can be embedded in a sentence.
     package internal(set) var evidence: String
+    /// The consequences, one in each entry, worded like ``evidence``. A finding that has them sums
+    /// up the findings that are merged into it, so their text is not added to its evidence.
+    package internal(set) var facts: [String] = []
     /// What the operator should do, worded so that it can be embedded in a sentence.
     package let remedy: String
     /// Commands that carry out the remedy. If no command can, they show more about the cause.

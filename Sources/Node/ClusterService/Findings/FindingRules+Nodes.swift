@@ -1,4 +1,4 @@
-// The rules about members that are down, alone or with their whole zone or host.
+// The rules about members that are down, alone or with their whole host.
 
 import ClusterEngine
 import EmberCluster
@@ -23,11 +23,12 @@ extension FindingRules {
             remedy: "restart the node, or fix its network; \(ifLost)",
             health.isPresent ? .empty : commands
         ).lowered(to: .info, if: maintenance != nil)
-        let domains = [domain("zone", node.zone), domain("host", node.host)]
+        let domains = [domain("host", node.host)]
         if state.role(of: node.id) == .primary {
             return finding.part(of: [(.slotsUnserved, "shard:\(node.shard)")] + domains)
         }
-        let blockers = health.isPresent ? [] : repairBlockers(ofAbsent: node)
+        let blockers =
+            health.isPresent ? [] : repairBlockers(ofAbsent: node)
         return finding.part(
             of: refusal(.noReplica, in: node.shard) + domains + blockers, adding: evidence)
     }
@@ -115,33 +116,32 @@ extension FindingRules {
             .only(.removeNode(record.id)))
     }
 
-    var domainsDown: [Finding] { down("zone", by: \.zone) + down("host", by: \.host) }
-
-    private func down(_ kind: String, by label: (ClusterNode) -> String) -> [Finding] {
-        let domains = Dictionary(grouping: state.nodes, by: label).filter { name, nodes in
+    var hostsDown: [Finding] {
+        let hosts = Dictionary(grouping: state.nodes, by: \.host).filter { name, nodes in
             !name.isEmpty && nodes.count > 1
                 && nodes.allSatisfy { view.health(of: $0.id) != .alive }
         }
-        return domains.sorted { $0.key < $1.key }.map { name, nodes in
+        return hosts.sorted { $0.key < $1.key }.map { name, nodes in
             let parts = nodes.compactMap(nodeDown)
-            let evidence = "all \(nodes.count) nodes of \(kind) \(name) are down"
+            let evidence = "all \(nodes.count) nodes of host \(name) are down"
             var finding = Finding(
                 .domainDown, of: cluster, since: parts.compactMap(\.since).min(), evidence,
-                remedy: "check the power and the network of that \(kind), and start its nodes",
+                remedy: "check the power and the network of that host, and start its nodes",
                 state.shapingSpec == nil ? .empty : .only(.showPlan))
-            finding.id = Finding.id(of: .domainDown, domain(kind, name).subject)
-            let zone = kind == "host" ? [domain("zone", nodes[0].zone)] : []
-            let absent = nodes.filter { !view.health(of: $0.id).isPresent }
+            finding.id = Finding.id(of: .domainDown, domain("host", name).subject)
             if parts.allSatisfy({ $0.severity == .info }) {
                 return attributed(finding, toMaintenanceOf: nodes[0].id)
             }
-            return
-                finding
-                .part(of: zone + absent.flatMap { repairBlockers(ofAbsent: $0) }, adding: evidence)
+            if let node = nodes.first(where: { isInLostZone($0.id) }) {
+                return finding.part(of: [domain("zone", node.zone)])
+            }
+            let absent = nodes.filter { !view.health(of: $0.id).isPresent }
+            return finding.part(
+                of: absent.flatMap { repairBlockers(ofAbsent: $0) }, adding: evidence)
         }
     }
 
-    private func domain(_ kind: String, _ name: String) -> Finding.Whole {
+    func domain(_ kind: String, _ name: String) -> Finding.Whole {
         (.domainDown, "\(cluster):\(kind):\(name)")
     }
 }

@@ -31,7 +31,9 @@ extension FindingRules {
             finding.id = Finding.id(of: .specBlocked, blocker(code).subject)
             let isIntended = code == .paused && own.allSatisfy { $0.goal > .shards }
             return finding.lowered(to: .info, if: isIntended || host != nil)
-                .part(of: causes(of: code, own), adding: code == .needsNodes ? evidence : nil)
+                .part(
+                    of: zone(explaining: own) + causes(of: code, own),
+                    adding: code == .needsNodes ? evidence : nil)
         }
     }
 
@@ -73,10 +75,10 @@ extension FindingRules {
     }
 
     /// The remedy for a kind of blocker; nil if the blocker clears by itself, or if the findings
-    /// about slots report it.
+    /// about slots or zones report it.
     private func remedy(for code: PlanBlocker.Code) -> (String, Finding.Commands)? {
         switch code {
-        case .waiting, .noPrimary, .slotsUnassigned: return nil
+        case .waiting, .noPrimary, .slotsUnassigned, .zoneDown: return nil
         case .primaryLostKeys: return ("see the finding about that replica", .only(.showPlan))
         case .needsNodes:
             let remedy = "add nodes, start the nodes that are down, or change the spec"
@@ -168,11 +170,9 @@ extension FindingRules {
 
     /// The findings that may say why the autopilot does not repair the shard.
     func repairBlockers(of shard: ShardID) -> [Finding.Whole] {
-        guard let plan, let spec = state.shapingSpec else { return [] }
-        let subject = "shard:\(shard)"
-        let own = plan.blockers.filter {
-            $0.goal == .copies && ($0.subject == subject || $0.subject == cluster)
-        }
+        guard plan != nil, let spec = state.shapingSpec else { return [] }
+        let own = ["shard:\(shard)", cluster].flatMap { blockersBySubject[$0] ?? [] }
+            .filter { $0.goal == .copies }
         let advice: [Finding.Whole] =
             state.isAutomatic(.copies, by: spec) ? [] : [(.stepsAdvised, cluster)]
         return (own.map(\.code) + [.noRoom]).map(blocker) + advice
@@ -181,9 +181,11 @@ extension FindingRules {
     /// The findings that may say why the autopilot does not replace a node that is down. Empty
     /// while the autopilot still waits for the node to come back.
     func repairBlockers(ofAbsent node: ClusterNode) -> [Finding.Whole] {
-        let subject = "node:\(node.id)"
-        let isAwaited = plan?.blockers.contains { $0.code == .waiting && $0.subject == subject }
-        return isAwaited == false ? repairBlockers(of: node.shard) : []
+        hasBlocker(.waiting, on: "node:\(node.id)") ? [] : repairBlockers(of: node.shard)
+    }
+
+    func hasBlocker(_ code: ClusterPlan.Blocker.Code, on subject: String) -> Bool {
+        blockersBySubject[subject]?.contains { $0.code == code } == true
     }
 
     /// The advice on how to give a shard another replica in a cluster whose spec decides on the

@@ -18,6 +18,7 @@ package struct FindingRules: Sendable {
     /// The granted maintenance of each node that has one.
     let grants: [NodeID: JobID]
     let downtimes: [ClusterView.Downtime]
+    let lostZones: [LostZone]
     /// The shards that have slots.
     let servingShards: [Shard]
     /// A spare node for each shard that needs a replica, while spares are available.
@@ -31,7 +32,11 @@ package struct FindingRules: Sendable {
     package var reader: Principal?
     /// The autopilot's plan, made without querying other nodes. Nil if there is no spec, or if
     /// planning was skipped.
-    package var plan: ClusterPlan?
+    package var plan: ClusterPlan? {
+        didSet { blockersBySubject = Dictionary(grouping: plan?.blockers ?? [], by: \.subject) }
+    }
+    /// The blockers of ``plan``. Each node that is down looks up its own.
+    private(set) var blockersBySubject: [String: [ClusterPlan.Blocker]] = [:]
     /// Since when this node has seen the archive without a restorable window; nil if it has one.
     package var windowMissingSince: Int64?
 
@@ -48,6 +53,7 @@ package struct FindingRules: Sendable {
         self.instant = instant
         grants = view.state.nodesUnderMaintenance
         downtimes = view.downtimes(at: wallTime)
+        lostZones = summary.nodeCount(.alive) < view.state.nodes.count ? LostZone.all(in: view) : []
         servingShards = view.state.shards.filter { view.state.slots.hasSlots($0.id) }
         spareOffers = offerSpares()
     }
@@ -55,7 +61,8 @@ package struct FindingRules: Sendable {
     package var all: [Finding] { Finding.Code.allCases.flatMap(findings) }
 
     package func findings(_ code: Finding.Code) -> [Finding] {
-        let found = code.isDismissible ? undismissed(observed(code)) : observed(code)
+        var found = code.isDismissible ? undismissed(observed(code)) : observed(code)
+        if !lostZones.isEmpty { found = found.map(attributedToZone) }
         return acceptsChanges ? found : found.map(withoutChanges)
     }
 
@@ -84,7 +91,7 @@ package struct FindingRules: Sendable {
         case .nodeSlow: state.nodes(with: .slow).map(nodeSlow)
         case .linkCut: linksCut
         case .nodeMissing: state.missingNodes.map(nodeMissing)
-        case .domainDown: domainsDown
+        case .domainDown: zonesDown + hostsDown
         case .underMaintenance: underMaintenance
         case .maintenanceExpired: maintenancesExpired
         case .lowFailureTolerance: lowFailureTolerance

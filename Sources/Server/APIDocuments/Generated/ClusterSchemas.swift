@@ -836,6 +836,9 @@ public struct FindingDocument: Codable, Hashable, Sendable {
     public var started_at: String
     /// A readable description of what was observed.
     public var evidence: String
+    /// The consequences of a lost zone, and what the autopilot does about them, as one readable
+    /// fact in each entry. Omitted for other findings.
+    public var facts: [String]?
     /// Readable advice on how to fix the cause.
     public var remedy: String
     /// Shell commands that apply the remedy, or that help to diagnose the cause if no command can
@@ -860,6 +863,7 @@ public struct FindingDocument: Codable, Hashable, Sendable {
         subject: String,
         started_at: String,
         evidence: String,
+        facts: [String]? = nil,
         remedy: String,
         commands: [String],
         commands_kind: String,
@@ -872,6 +876,7 @@ public struct FindingDocument: Codable, Hashable, Sendable {
         self.subject = subject
         self.started_at = started_at
         self.evidence = evidence
+        self.facts = facts
         self.remedy = remedy
         self.commands = commands
         self.commands_kind = commands_kind

@@ -50,7 +50,8 @@ struct ClusterCheck {
                 return ClusterCheck(name: name, passes: false, message: message)
             }
             let (codes, claim) = definition(of: name, view, summary)
-            let findings = codes.flatMap(rules.findings)
+            let zones = name == .nodesAlive ? rules.zonesDown : []
+            let findings = zones.isEmpty ? codes.flatMap(rules.findings) : zones
             guard let first = findings.first(where: { $0.severity == .critical }) ?? findings.first
             else { return ClusterCheck(name: name, passes: true, message: claim) }
             let others = findings.count > 1 ? " (and \(findings.count - 1) more)" : ""

@@ -80,6 +80,7 @@ extension FindingDocument {
             subject: finding.subject, started_at: RFC3339.string(milliseconds: finding.since ?? 0),
             evidence: finding.evidence, remedy: finding.remedy, commands: forms.map(\.command),
             commands_kind: finding.commands.kind.rawValue)
+        facts = finding.facts.isEmpty ? nil : finding.facts
         requests = forms.compactMap(\.request)
         emberctl_commands = forms.map(\.emberctl)
     }

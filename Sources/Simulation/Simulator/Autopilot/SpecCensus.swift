@@ -29,15 +29,16 @@ struct SpecCensus {
     var downCount: Int { state.nodes.count { !isPresent($0.id) && !isCovered($0.id) } }
 
     var isMassFailure: Bool {
-        let kept = state.nodes.count(where: isKeptAsVoter)
-        return (downCount - kept) * 3 > state.nodes.count - kept
+        let zone = zonesInOutage.map(absentNodes).max { $0.count < $1.count } ?? []
+        let excused = state.nodes.count { isKeptAsVoter($0) || zone.contains($0.id) }
+        return (downCount - excused) * 3 > state.nodes.count - excused
     }
 
     // MARK: Nodes
 
     func isPresent(_ id: NodeID) -> Bool { view.health(of: id).isPresent && !longDown.contains(id) }
 
-    private func isCovered(_ id: NodeID) -> Bool { state.nodesUnderMaintenance[id] != nil }
+    func isCovered(_ id: NodeID) -> Bool { state.nodesUnderMaintenance[id] != nil }
 
     func isUsable(_ node: ClusterNode) -> Bool {
         isPresent(node.id) && !node.isLeaving && !isCovered(node.id)
@@ -180,8 +181,11 @@ struct SpecCensus {
         return isCluttered && !shard.isInSync(anyOf: [node]) ? 1 : copyCount
     }
 
-    /// An exchange needs a shard that "takes writes with one replica fewer" (`autopilot.md`).
-    private var canSpareReplica: Bool { !state.settings.requiresReplicas || copyCount > 2 }
+    /// An exchange needs a shard that "takes writes with one replica fewer", and starts only while
+    /// "no zone is down" (`autopilot.md`).
+    private var canSpareReplica: Bool {
+        (!state.settings.requiresReplicas || copyCount > 2) && zonesInOutage.isEmpty
+    }
 
     private func isOnOneHost(_ nodes: [ClusterNode]) -> Bool { Set(nodes.map(\.host)).count == 1 }
 
@@ -287,8 +291,9 @@ struct SpecCensus {
     private var differences: [Difference] {
         let serving = serving
         var found = serving.flatMap(differences(of:))
+        found += lostZones.map { Difference(text: "zone \($0) is down", blocker: .zoneDown) }
         for node in state.nodes where !serving.contains(where: { $0.id == node.shard }) {
-            if isLost(node), !isKeptAsVoter(node) {
+            if isLost(node), !isKeptAsVoter(node), lostZones.isEmpty {
                 found.append(Difference(text: "\(node.id.short) is lost"))
             }
             if state.role(of: node.id) == .replica, !isEmptiedByOperator(node.shard) {
@@ -312,9 +317,11 @@ struct SpecCensus {
         func add(_ text: String, _ blocker: ClusterPlan.Blocker.Code? = nil) {
             found.append(Difference(text: "shard \(shard.id.short) \(text)", blocker: blocker))
         }
+        // "While a zone is down, the autopilot removes no node" (`autopilot.md`).
+        let keptCount = lostZones.isEmpty ? 0 : members.count(where: isLost)
         if staying.count < copyCount {
             add("lacks a member", spares.isEmpty ? .needsNodes : nil)
-        } else if members.count > copyCount {
+        } else if members.count - keptCount > copyCount {
             add("has a member too many")
         }
         if copies(of: shard).count < members.count(where: { !isLost($0) }) {
@@ -324,8 +331,9 @@ struct SpecCensus {
         let domainCount = Set(staying.map(domain)).count
         if domainCount < min(staying.count, copyCount) {
             let isBlocked =
-                separatingSpares(for: shard).isEmpty && !canLeaveHost(shard)
-                && !canGainThirdHost(shard)
+                keptCount > 0
+                || separatingSpares(for: shard).isEmpty && !canLeaveHost(shard)
+                    && !canGainThirdHost(shard)
             add("has two members in one \(spec.failureDomain)", isBlocked ? .tooFewDomains : nil)
             let all = state.nodes.filter { !isLost($0) && !$0.isLeaving }
             found[found.count - 1].isTolerated =
@@ -392,7 +400,11 @@ struct SpecCensus {
     ) -> Bool {
         var choices: [[String]] = [[]]
         for shard in serving {
-            let candidates = candidates(of: shard)
+            var candidates = candidates(of: shard)
+            // "A replica of the shard is down with its zone" (`autopilot.md`).
+            if zonesInOutage.flatMap(absentNodes).contains(where: shard.replicas.contains) {
+                candidates = [candidates[0]]
+            }
             let names = candidates.filter { isAllowed(candidates[0], $0) }.map(name)
             choices = choices.flatMap { choice in names.map { choice + [$0] } }
         }

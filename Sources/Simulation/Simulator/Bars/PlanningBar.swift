@@ -9,6 +9,7 @@ import RaftConsensus
 /// The time of one plan for a large cluster, in the situations that give the planner most work.
 package struct PlanningBar {
     private static let now = Instant.zero.advanced(by: .seconds(100_000))
+    private static let wallTime: Int64 = 100_000_000
 
     /// Nine in ten nodes are in shards of three, one in each zone. The others are spares.
     private var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
@@ -45,9 +46,15 @@ package struct PlanningBar {
             let id = Self.members(ofShard: number)[1]
             damaged.reports[id] = MemberReport(id: id, health: .dead, since: .zero)
         }
+        var withoutZone = self
+        withoutZone.loseZone(usual)
+        var restored = withoutZone
+        restored.restoreZone()
         return [
             measure("converged"),
             measure("a quarter of the shards have lost a replica", of: damaged),
+            measure("a zone is lost", of: withoutZone),
+            measure("the zone is back, and the spares go", of: restored),
             measure("a tenth more shards") { $0.shardCount = shardCount * 11 / 10 },
             measure("half as many shards") { $0.shardCount = shardCount / 2 },
             measure("one replica fewer") { $0.replicasPerShard = 1 },
@@ -129,13 +136,48 @@ package struct PlanningBar {
         apply(.assignSlots([SlotAssignment(shard: shard, slots: SlotSet([range]))]))
     }
 
+    // MARK: A lost zone
+
+    private var lostNodes: [NodeID] { stride(from: 2, to: nodeCount, by: 3).map(Self.id) }
+
+    /// The nodes of the third zone die, and their shards fail over.
+    private mutating func loseZone(_ spec: ClusterSpec) {
+        apply(.automate(.specify(spec)))
+        for id in lostNodes { reports[id] = MemberReport(id: id, health: .dead, since: .zero) }
+        apply(.automate(.noteFailures(lostNodes, stopped: [], at: 0)))
+        for shard in state.shards where reports[shard.primary]?.health == .dead {
+            guard let heir = shard.replicas.first else { continue }
+            let account = FailoverAccount(
+                mode: .forced, cause: .leaseExpired, fence: .expired, candidates: [], beganAt: 0)
+            let failover = Failover(
+                shard: shard.id, primarySince: shard.primarySince,
+                successor: NodeProcess(id: heir, boot: .none, place: .unknown),
+                inSync: shard.inSync, account: account)
+            apply(.failOver(failover))
+        }
+    }
+
+    /// The living spares join shards, and the zone has been back for two repair waits.
+    private mutating func restoreZone() {
+        let spares = (shardCount * 3..<nodeCount).filter { $0 % 3 != 2 }.map(Self.id)
+        for (spare, shard) in zip(spares, state.shards.filter { !$0.replicas.isEmpty }) {
+            apply(.replicate(spare, shard.id, expecting: nil))
+            let inSync = (shard.inSync + [InSyncMember(node: spare, boot: .none)]).sorted()
+            apply(.setInSync(shard.id, primarySince: shard.primarySince, inSync))
+        }
+        for id in lostNodes { reports[id] = MemberReport(id: id, since: .zero) }
+        apply(.automate(.noteFailures([], stopped: [], at: Self.wallTime - 120_000)))
+    }
+
     private var view: ClusterView {
         let raft = RaftView(
             selfID: RaftID(1), role: .leader, term: Term(1), leader: RaftID(1),
             commit: LogIndex(index), applied: LogIndex(index), lastIndex: LogIndex(index),
             snapshotIndex: .zero, isJoint: false, members: [])
-        return ClusterView(
+        var view = ClusterView(
             selfID: Self.id(0), selfAddress: .none, boot: .none, state: state, members: reports,
             raft: raft, gossip: GossipCounters(), localHealthScore: 0)
+        view.wallMilliseconds = Self.wallTime
+        return view
     }
 }

@@ -20,7 +20,8 @@ import WireCodec
 /// - A node names the present primary to clients of Sentinel, or knows that it is isolated. A
 ///   healthy node that reaches the leader is not isolated (see "Clients of Sentinel are never
 ///   stranded" in RESPAdapter/DESIGN.md).
-/// - ``CutLinkRules`` has the rules for cut links, and ``EvictionRules`` those for dying hosts.
+/// - ``CutLinkRules`` has the rules for cut links, ``EvictionRules`` those for dying hosts, and
+///   ``LostZoneRules`` those for lost zones.
 /// - No request is relayed around a link that has never been cut.
 /// - The autopilot hands no shard to a node that is listed as cut off from the leader, or from
 ///   another member of the shard.
@@ -83,6 +84,9 @@ final class LastingFaultChecker: Checker {
         if census.world.plan.lasting == .cutLinks { return CutLinkRules(census).problems }
         if case .evictions(let limit)? = census.world.plan.lasting {
             return EvictionRules(census: census, outageLimit: limit).problems
+        }
+        if case .lostZone(let isAlone)? = census.world.plan.lasting {
+            return LostZoneRules(census: census, isAlone: isAlone).problems
         }
         let voterCount = firstVoterCount ?? census.voterCount
         firstVoterCount = voterCount

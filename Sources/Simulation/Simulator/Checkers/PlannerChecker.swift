@@ -2,6 +2,7 @@ import ClusterEngine
 import ClusterService
 import DurableLog
 import EmberCluster
+import GossipProtocol
 import RaftConsensus
 
 /// Judges each step of the planner that the log accepts (see "Planner and impact" in
@@ -16,7 +17,8 @@ import RaftConsensus
 ///   forced only if an impaired primary has failed to hand over twice.
 /// - A member is replaced or removed only after the wait, and not under a maintenance.
 /// - No step is taken in a pause, for a spec that was replaced, without the mode for it, or while
-///   more than a third of the nodes are down.
+///   more than a third of the nodes are down, not counting one lost zone.
+/// - While a zone is down or coming back, no node is removed, and no shard drops a lost member.
 /// - A primary that an operator has chosen stays for the hold, and no other shard evens it out in
 ///   the first minutes.
 /// - A repair takes a spare in a failure domain that the shard lacks, if there is one.
@@ -248,6 +250,12 @@ final class PlannerChecker: Checker {
         else { return (.stepNotAllowed, "is for another topology") }
         if change.action == .remove, !census.isLost(node) {
             return (.memberReplacedEarly, "removes a node that was not down for the wait")
+        }
+        if let zone = census.zonesInOutage.first, !census.view.health(of: node.id).isPresent,
+            change.action == .remove
+                || change.action == .release && census.state.holdsKeys(shard.id)
+        {
+            return (.memberReplacedEarly, "drops a member during the outage of zone \(zone)")
         }
         if change.action == .remove, [3, 5].contains(census.state.nodes.count) {
             return (.stepReducesSafety, "lowers the number of voters")

@@ -58,10 +58,16 @@ struct FaultCensus {
         conditions.count == world.nodes.count && Set(conditions.values).count == 1
     }
 
-    /// The manual: "More than a third of the nodes are down. No step is taken."
+    /// The manual: "More than a third of the nodes are down, not counting one lost zone. No step is
+    /// taken."
     var isMassFailure: Bool {
-        let down = state.nodes.count { !view.health(of: $0.id).isPresent && !isCovered($0.id) }
-        return down * 3 > state.nodes.count
+        let down = state.nodes.filter { !view.health(of: $0.id).isPresent && !isCovered($0.id) }
+        let zoneSizes = Dictionary(grouping: down, by: \.zone).map { zone, nodes in
+            nodes.count > 1 && nodes.count == state.nodes.count { $0.zone == zone }
+                ? nodes.count : 0
+        }
+        let excused = zoneSizes.max() ?? 0
+        return (down.count - excused) * 3 > state.nodes.count - excused
     }
 
     func isCovered(_ id: NodeID) -> Bool { state.nodesUnderMaintenance[id] != nil }

@@ -18,6 +18,8 @@ enum LastingMode: Equatable, Sendable {
     case stalls
     /// ``FloorChecker`` expects that a shard with a floor of two outlives a machine.
     case lostMachine
+    /// ``LastingFaultChecker`` applies ``LostZoneRules``. In some runs another node fails too.
+    case lostZone(isAlone: Bool)
     /// The run is repeated as ``baseline``, and the results are compared.
     case compared
     /// The cluster has its spec, but no node runs the autopilot.

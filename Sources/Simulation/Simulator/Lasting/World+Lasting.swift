@@ -34,7 +34,8 @@ extension World {
             trace(census)
             if time >= endBegin { countRedundancy(in: census) }
             switch plan.lasting {
-            case .judged, .cutLinks, .evictions: checker(LastingFaultChecker.self)?.judge(census)
+            case .judged, .cutLinks, .evictions, .lostZone:
+                checker(LastingFaultChecker.self)?.judge(census)
             case .stalls: checker(StallChecker.self)?.judge(census)
             case .lostMachine: checker(FloorChecker.self)?.judge(census)
             case .compared, .baseline, nil: break

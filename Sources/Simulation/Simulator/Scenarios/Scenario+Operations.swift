@@ -48,6 +48,9 @@ extension Scenario {
         {
             .lostMachine(&$0)
         },
+        Scenario("lost-zones", "a zone dies, freezes or is cut off, and then comes back") {
+            .lostZone(&$0)
+        },
         Scenario("long-commands", "a primary computes for seconds, and is stuck later") {
             .longCommand(&$0)
         },

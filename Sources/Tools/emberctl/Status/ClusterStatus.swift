@@ -126,9 +126,12 @@ extension ClusterStatus {
         // Reports are missing for a moment after every start.
         let relevant = findings.filter { $0.code != "reports_missing" }
         let width = relevant.map(\.severity.count).max() ?? 0
-        var lines: [StyledText] = relevant.prefix(Self.listLimit).map { finding in
+        let indent = String(repeating: " ", count: width + 4)
+        var lines: [StyledText] = []
+        for finding in relevant.prefix(Self.listLimit) {
             let gap = String(repeating: " ", count: width - finding.severity.count)
-            return "  \(finding.severity, finding.style)\(gap)  \(finding.evidence)"
+            lines.append("  \(finding.severity, finding.style)\(gap)  \(finding.evidence)")
+            for fact in finding.facts ?? [] { lines.append("\(indent)- \(fact)") }
         }
         if relevant.count > Self.listLimit {
             lines.append("  and \(relevant.count - Self.listLimit) more")

@@ -54,9 +54,12 @@ struct ListFindings: ParsableCommand {
             "    \($0, .cyan)"
         }
         let separator: [StyledText] = finding.commands_kind == "alternatives" ? ["  or"] : []
-        return [
+        var lines: [StyledText] = [
             "\(finding.severity, finding.style)  \(finding.code, .bold), for \(age)",
-            "  \(finding.evidence)", "  To do: \(finding.remedy)",
-        ] + Array(commands.map { [$0] }.joined(separator: separator))
+            "  \(finding.evidence)",
+        ]
+        for fact in finding.facts ?? [] { lines.append("  - \(fact)") }
+        lines.append("  To do: \(finding.remedy)")
+        return lines + commands.map { [$0] }.joined(separator: separator)
     }
 }

@@ -20,7 +20,7 @@ import Testing
             $0.kill(1)
         }
         book.wait(seconds: 5)
-        book.begin("A zone is lost.", "ab ba", spares: "a") { cluster in
+        book.begin("Two of five nodes die, in different zones.", "ab ca", spares: "b") { cluster in
             for node in [1, 2] { cluster.kill(node) }
         }
         book.wait(seconds: 60)
@@ -35,6 +35,22 @@ import Testing
         }
         book.wait(seconds: 20)
         try book.compare(with: "repairs")
+    }
+
+    @Test func zones() throws {
+        var book = PlanBook()
+        book.begin("A zone with three of eight nodes is lost.", "ab bc ca", spares: "ac") {
+            for node in [3, 4, 7] { $0.kill(node) }
+        }
+        book.wait(seconds: 60)
+        book.run()
+        book.then("One of its nodes comes back.") { $0.revive(3) }
+        book.then("The others follow.") { for node in [4, 7] { $0.revive(node) } }
+        book.wait(seconds: 60)
+        book.run()
+        book.wait(seconds: 240)
+        book.run()
+        try book.compare(with: "zones")
     }
 
     @Test func maintenances() throws {
