@@ -1,8 +1,10 @@
-"""Limits on the costs of a request that can be counted. Here a missed bar is a failure.
+"""Limits on the costs that can be counted. Here a missed bar is a failure.
 
   instructions  of the I/O thread, with fsync and no replica, as in the benchmark `instructions`
-  calls         system calls and flushes of all members of a shard with default settings, by strace;
+  calls         system calls of all members of a shard with default settings, by strace;
                 those of the idle shard are subtracted
+  flushes       of a member of such a shard, on a disk with slow flushes
+  idle          wake-ups in a second, by thread, in an idle cluster with default settings
 
 It needs an idle machine. A limit is about a tenth above the cost, or more for a lone writer with
 replicas, whose count varies. Lower it when a change lowers the cost.
@@ -11,7 +13,9 @@ replicas, whose count varies. Lower it when a change lowers the cost.
 import argparse
 import collections
 import contextlib
+import re
 import signal
+import statistics
 import time
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -20,6 +24,7 @@ from Tests.Benchmarks.benchmark import Benchmark
 from Tests.Benchmarks.instructions import count
 from Tests.Benchmarks.loads import Clients, fill, serve
 from Tests.Benchmarks.table import Table
+from Tests.System.Support.cluster import Cluster
 from Tests.System.Support.machines import FaultyCluster
 from Tests.System.Support.processes import Process, entered, wait_until
 from Tests.System.Support.servers import Node
@@ -27,8 +32,17 @@ from Tests.System.Support.tools import Failure, product
 
 INSTRUCTIONS = {"GET, P=1": 13_200, "GET, P=16": 2_800, "SET, P=1": 38_000, "SET, P=16": 5_700}
 SECONDS = 3
-# strace slows the servers, so a flush must be slow too, or it would have fewer writes than usual.
+# A flush must be slow beside the servers and clients, or its writes would depend on their speed.
 FSYNC_MS = 20
+# Latency probes end 5 s after the last request, and links rest a second after the last write.
+SETTLE_SECONDS = 15
+IDLE_SECONDS = 20
+# The limits for a second, for a node outside the Raft group or a learner. `other` has the periodic
+# tasks and the threads of the logs. Each I/O thread has its own limit.
+WAKE_UPS = {
+    "replica": {"ember-control": 15, "ember-data": 3.5, "ember-io": 2.5, "other": 12},
+    "primary": {"ember-control": 25, "ember-data": 8, "ember-io": 2.5, "other": 12},
+}
 
 
 class Case(NamedTuple):
@@ -44,8 +58,8 @@ CASES = [
     Case("GET, one client", Clients(1, write_percent=0), {0: 3.3, 1: 3.3, 2: 3.3},
          {0: 0.1, 1: 0.1, 2: 0.1}),
     Case("SET, one client", Clients(1), {0: 10.5, 1: 18, 2: 24}, {0: 105, 1: 105, 2: 105}),
-    # One group needs 2, and two groups 4. A heartbeat to a replica splits about one in four.
-    Case("SET, 50 clients", Clients(50), {0: 2.5, 1: 2.6, 2: 2.7}, {0: 2.5, 1: 2.9, 2: 2.9}),
+    # One group needs 2 flushes, and two groups 4.
+    Case("SET, 50 clients", Clients(50), {0: 2.5, 1: 2.6, 2: 2.7}, {0: 2.5, 1: 2.5, 2: 2.5}),
 ]
 
 
@@ -88,12 +102,54 @@ def measure_calls(_: argparse.Namespace, table: Table) -> None:
                 calls.subtract(idle)
                 # The delay is itself a call.
                 del calls["clock_nanosleep"]
-                flushes = (calls["fdatasync"] + calls["fsync"]) / len(cluster.nodes)
-                what = f"replicas={replicas}, {case.name}"
-                table.limit(f"{what}: system calls", calls.total() / requests,
-                            bar=case.calls[replicas])
-                table.limit(f"{what}: flushes of a member for 100 requests",
-                            100 * flushes / requests, bar=case.flushes[replicas])
+                table.limit(f"replicas={replicas}, {case.name}: system calls",
+                            calls.total() / requests, bar=case.calls[replicas])
+
+
+def measure_flushes(_: argparse.Namespace, table: Table) -> None:
+    """Without strace, under which writers would come too late for their group."""
+    for replicas in range(3):
+        with FaultyCluster(1, replicas) as cluster:
+            primary = cluster.primary_of("probe")
+            fill(primary)
+            for case in CASES:
+                with entered(node.faults.slow_fsync(FSYNC_MS) for node in cluster.nodes):
+                    before = sum(node.faults.flush_count() for node in cluster.nodes)
+                    requests = serve(primary, [case.clients], SECONDS).requests
+                    flushes = sum(node.faults.flush_count() for node in cluster.nodes) - before
+                what = f"replicas={replicas}, {case.name}: flushes of a member for 100 requests"
+                table.limit(what, 100 * flushes / len(cluster.nodes) / requests,
+                            bar=case.flushes[replicas])
+
+
+def wake_ups(node: Node) -> collections.Counter[tuple[str, str]]:
+    """How often each thread has gone to sleep so far, by its name and id."""
+    counts: collections.Counter[tuple[str, str]] = collections.Counter()
+    for thread in node.proc.glob("task/*"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            fields = dict(re.findall(r"^(\w+):\s*(.*)$", (thread / "status").read_text(), re.M))
+            counts[fields["Name"], thread.name] = int(fields["voluntary_ctxt_switches"])
+    return counts
+
+
+def measure_idle(_: argparse.Namespace, table: Table) -> None:
+    with Cluster(4, 2, has_spec=True) as cluster:
+        time.sleep(SETTLE_SECONDS)
+        members = {member["address"]: member for member in cluster.list("/v1/nodes", "nodes")}
+        nodes = [node for node in cluster.nodes if members[node.address]["raft_role"] != "voter"]
+        before = [wake_ups(node) for node in nodes]
+        time.sleep(IDLE_SECONDS)
+        counts = [wake_ups(node) - former for node, former in zip(nodes, before, strict=True)]
+    rates = collections.defaultdict(list)
+    for node, threads in zip(nodes, counts, strict=True):
+        role = members[node.address]["role"]
+        named = [(name, count) for (name, _), count in threads.items() if name in WAKE_UPS[role]]
+        for name, count in [*named, ("other", threads.total() - sum(each for _, each in named))]:
+            rates[role, name].append(count / IDLE_SECONDS)
+    for role, limits in WAKE_UPS.items():
+        for name, limit in limits.items():
+            table.limit(f"idle {role}, {name}: wake-ups in a second",
+                        statistics.median(rates[role, name]), bar=limit)
 
 
 class Costs(Benchmark):
@@ -103,4 +159,5 @@ class Costs(Benchmark):
             raise Failure(f"these exceed their limits: {'; '.join(missed)}")
 
 
-BENCHMARK = Costs({"instructions": measure_instructions, "calls": measure_calls})
+BENCHMARK = Costs({"instructions": measure_instructions, "calls": measure_calls,
+                   "flushes": measure_flushes, "idle": measure_idle})

@@ -1,6 +1,6 @@
 // Every process of a machine (machines.py) loads this library with LD_PRELOAD. It slows down the
 // disk and shifts the wall clock. The harness changes the faults at any time, through the file that
-// HOST_FAULTS names.
+// HOST_FAULTS names. That file also counts the flushes.
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -27,15 +27,16 @@ struct faults {
     int64_t clock_offset_seconds;
     int64_t read_delay_ms;
     int64_t fsync_delay_ms;
+    int64_t flush_count;
 };
 
 // The constructors of other libraries may read the clock before the file is mapped.
-static const struct faults none;
-static const volatile struct faults *faults = &none;
+static struct faults none;
+static volatile struct faults *faults = &none;
 
 __attribute__((constructor)) static void map_faults(void) {
-    int file = open(getenv("HOST_FAULTS"), O_RDONLY);
-    faults = mmap(NULL, sizeof none, PROT_READ, MAP_SHARED, file, 0);
+    int file = open(getenv("HOST_FAULTS"), O_RDWR);
+    faults = mmap(NULL, sizeof none, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
     if (faults == MAP_FAILED) abort();
     close(file);
 }
@@ -64,6 +65,7 @@ ssize_t pread64(int file, void *bytes, size_t count, off64_t offset) {
 }
 
 static void delay_fsync(void) {
+    __atomic_add_fetch(&faults->flush_count, 1, __ATOMIC_RELAXED);
     sleep_ms(faults->disk_delay_ms + faults->fsync_delay_ms);
     while (faults->fsync_hangs) sleep_ms(10);
 }

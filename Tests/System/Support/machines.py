@@ -22,7 +22,8 @@ UNFLUSHED_SECONDS = 2.5
 # Stops a file system at once, and writes neither its cached data nor its journal.
 EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 # The fields of `struct faults` in faults.c.
-FAULTS = "disk_delay_ms", "fsync_hangs", "clock_offset_seconds", "read_delay_ms", "fsync_delay_ms"
+FAULTS = ("disk_delay_ms", "fsync_hangs", "clock_offset_seconds", "read_delay_ms", "fsync_delay_ms",
+          "flush_count")
 # A node recognizes a power cut by a new boot id. `ip netns exec` keeps this mount private.
 WITH_BOOT_ID = 'mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@"'
 # Not even SIGKILL ends a process that waits for a frozen file system, so thaw the disk first.
@@ -58,6 +59,10 @@ class LibraryFaults:
     def slow_fsync(self, milliseconds: int) -> contextlib.AbstractContextManager[None]:
         """Each `fsync` and `fdatasync` takes so much longer."""
         return self.injecting("fsync_delay_ms", milliseconds)
+
+    def flush_count(self) -> int:
+        """The calls of `fsync` and `fdatasync` so far."""
+        return struct.unpack_from("q", self.faults.read_bytes(), 8 * FAULTS.index("flush_count"))[0]
 
     def slow_reads(self, milliseconds):
         """Each `pread` takes so much longer, so a small store loads like a large one."""
