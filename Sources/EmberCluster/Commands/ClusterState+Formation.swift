@@ -98,7 +98,7 @@ extension ClusterState {
             }
             assignments.append(SlotAssignment(shard: shard, slots: SlotSet([range])))
         }
-        next.updateFloors(after: floorBasis)
+        next.updateFloors(after: floorInputs)
         guard next.refusal(ofReceivers: assignments) == nil else {
             defer { self = next }
             return next.shards == shards ? .unchanged : .changed
