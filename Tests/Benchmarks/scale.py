@@ -125,14 +125,15 @@ def socket_count(node):
     return count
 
 
-def measure_idle(cluster, seconds):
-    """No request reaches a node while its processor time is measured."""
+def measure_idle(cluster, options):
+    """A request keeps a node's samplers busy for some seconds, so none is sent during the
+    measurement of processor time, or just before it."""
     def counters():
         return [(cluster.message_count(node), time.monotonic()) for node in cluster.nodes]
 
     before = counters()
-    time.sleep(2)
-    percents = cpu_percents(cluster.nodes, seconds)
+    time.sleep(options.size(10, 2))
+    percents = cpu_percents(cluster.nodes, options.size(30, 3))
     sockets = [socket_count(node) for node in cluster.nodes]
     rates = [(last - first) / (end - start)
              for (first, start), (last, end) in zip(before, counters())]
@@ -206,7 +207,7 @@ class Run:
                 self.entries = cluster.leader().metric("ember_raft_commit_index")
                 tell(f"{self.entries:.0f} entries, a lease of {cluster.effective_lease_ms()} ms")
             if "idle" in parts:
-                self.idle = measure_idle(cluster, options.size(30, 3))
+                self.idle = measure_idle(cluster, options)
                 tell(self.idle)
             if "zone" in parts:
                 self.unhealthy = unhealthy_answers(cluster, options.seconds) if is_ours else None
