@@ -54,7 +54,6 @@ import Testing
             #expect(map.slots(of: shard).ranges == own, comment)
             #expect(map.count(of: shard) == own.reduce(0) { $0 + $1.count }, comment)
             #expect(map.hasSlots(shard) == !own.isEmpty, comment)
-            #expect(map.slotsByShard[shard]?.ranges == (own.isEmpty ? nil : own), comment)
         }
     }
 

@@ -1,15 +1,15 @@
 /// Which shard serves each slot, stored as runs of slots with the same owner.
 public struct SlotMap: Hashable, Sendable {
-    /// What the map knows of one shard's slots without a walk.
-    private struct Extent {
-        var count: Int
-        /// All of its slots are among these. The bounds do not shrink until it has no slots.
-        var bounds: Range<Int>
+    /// The slots of one shard, so that a fragmented map is not searched for them.
+    private struct Holding {
+        var count = 0
+        /// The value of each run is true.
+        var slots = SlotRuns<Bool>()
     }
 
     private var owners = SlotRuns<ShardID>()
     /// One for each shard that has slots.
-    private var extents: [ShardID: Extent] = [:]
+    private var holdings: [ShardID: Holding] = [:]
     /// Number of slots with an owner.
     public private(set) var assignedCount = 0
 
@@ -35,9 +35,7 @@ public struct SlotMap: Hashable, Sendable {
     /// - Returns: The slots among them that the shard did not own before.
     @discardableResult
     public mutating func assign(_ slots: SlotSet, to shard: ShardID) -> SlotSet {
-        var own = SlotSet()
-        for range in slots.ranges { collect(range.indexes, of: shard, into: &own) }
-        let new = slots.subtracting(own)
+        let new = slots.subtracting(self.slots(of: shard))
         give(new.ranges, to: shard)
         return new
     }
@@ -46,31 +44,14 @@ public struct SlotMap: Hashable, Sendable {
     public mutating func unassign(_ slots: SlotSet) { give(slots.ranges, to: nil) }
 
     /// The number of slots that the shard owns. O(1).
-    public func count(of shard: ShardID) -> Int { extents[shard]?.count ?? 0 }
+    public func count(of shard: ShardID) -> Int { holdings[shard]?.count ?? 0 }
 
     /// Whether the shard owns a slot. O(1).
-    public func hasSlots(_ shard: ShardID) -> Bool { extents[shard] != nil }
+    public func hasSlots(_ shard: ShardID) -> Bool { holdings[shard] != nil }
 
-    /// The slots of one shard. Walks the map from the shard's first slot to its last, which is all
-    /// of a fragmented map. A loop over all shards should use ``slotsByShard``.
+    /// The slots of one shard. It takes one step for each of that shard's ranges.
     public func slots(of shard: ShardID) -> SlotSet {
-        var slots = SlotSet()
-        if let extent = extents[shard] { collect(extent.bounds, of: shard, into: &slots) }
-        return slots
-    }
-
-    /// Adds the shard's runs that have at least one of these slots.
-    private func collect(_ indexes: Range<Int>, of shard: ShardID, into slots: inout SlotSet) {
-        for run in owners.runs(overlapping: indexes) where run.value == shard {
-            slots.insert(run.range)
-        }
-    }
-
-    /// The slots of each shard that has some, from one walk over the map.
-    public var slotsByShard: [ShardID: SlotSet] {
-        var sets = [ShardID: SlotSet](minimumCapacity: extents.count)
-        for run in owners.runs { sets[run.value, default: SlotSet()].insert(run.range) }
-        return sets
+        SlotSet((holdings[shard]?.slots.runs ?? []).lazy.map(\.range))
     }
 
     /// The slots that some shard owns.
@@ -98,25 +79,28 @@ public struct SlotMap: Hashable, Sendable {
 
     /// - Parameter ranges: Ascending and disjoint.
     private mutating func give(_ ranges: [SlotRange], to shard: ShardID?) {
+        var losers: [ShardID] = []
+        var losses: [ShardID: [SlotRange]] = [:]
         for range in ranges {
             for run in owners.runs(overlapping: range.indexes) {
-                uncount(run.indexes.clamped(to: range.indexes).count, of: run.value)
+                if losses[run.value] == nil { losers.append(run.value) }
+                let lost = SlotRange(indexes: run.indexes.clamped(to: range.indexes))
+                losses[run.value, default: []].append(lost)
             }
         }
+        for loser in losers { record(losses[loser] ?? [], asOwned: false, by: loser) }
         owners.set(ranges, to: shard)
-        guard let shard, let first = ranges.first, let last = ranges.last else { return }
-        let count = ranges.reduce(0) { $0 + $1.count }
-        let former = extents[shard] ?? Extent(count: 0, bounds: first.indexes)
-        let start = min(first.start.index, former.bounds.lowerBound)
-        let end = max(last.end.index + 1, former.bounds.upperBound)
-        extents[shard] = Extent(count: former.count + count, bounds: start..<end)
-        assignedCount += count
+        if let shard { record(ranges, asOwned: true, by: shard) }
     }
 
-    private mutating func uncount(_ count: Int, of shard: ShardID) {
-        assignedCount -= count
-        extents[shard]?.count -= count
-        if extents[shard]?.count == 0 { extents[shard] = nil }
+    /// - Parameter ranges: The shard has gained all of them, or lost all of them.
+    private mutating func record(_ ranges: [SlotRange], asOwned isOwned: Bool, by shard: ShardID) {
+        let change = ranges.reduce(0) { $0 + $1.count } * (isOwned ? 1 : -1)
+        var holding = holdings.removeValue(forKey: shard) ?? Holding()
+        holding.slots.set(ranges, to: isOwned ? true : nil)
+        holding.count += change
+        assignedCount += change
+        if holding.count > 0 { holdings[shard] = holding }
     }
 
     /// Two maps are equal when every slot has the same owner, whatever the order of assignment.

@@ -117,11 +117,12 @@ package final class ControlAPI: Sendable {
             self?.server.withLock { $0 }?.endRevokedRequests()
         }
         gate.open(router, policy)
-        let task = Task(executorPreference: settings.monitoringExecutor) {
-            [release = settings.about.version] in
+        let findings = FindingTracker(
+            service, release: settings.about.version, executor: settings.monitoringExecutor)
+        let task = Task {
             var report: NodeReport?
             repeat {
-                report = await FindingTracker(service, release: release).track(after: report)
+                report = await findings.track(after: report)
             } while (try? await Ticker.shared.sleep(upTo: .seconds(1))) != nil
         }
         tracker.withLock { $0 = task }

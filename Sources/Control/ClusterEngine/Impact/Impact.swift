@@ -72,9 +72,7 @@ package struct Impact: Sendable {
         let projection = Projection(step: step, stopped: stopped, view: view, memory: memory)
         state = projection.state
         let concerned = state.shards.filter { chosen?.contains($0.id) ?? true }
-        // On a fragmented map, the slots of one shard take as long as those of all.
-        let owned = chosen == nil ? state.slots.slotsByShard : [:]
-        shards = OrderedTable(concerned.compactMap { projection.outcome(of: $0, owned[$0.id]) })
+        shards = OrderedTable(concerned.compactMap(projection.outcome))
         (voterCount, voterReaches) = projection.voters
     }
 
@@ -228,11 +226,9 @@ private struct Projection {
     // MARK: Shards
 
     /// The state of the shard after the step; nil for a shard without slots.
-    ///
-    /// - Parameter known: Its slots, if the caller has them.
-    func outcome(of shard: Shard, _ known: SlotSet?) -> Impact.ShardState? {
+    func outcome(of shard: Shard) -> Impact.ShardState? {
         guard state.slots.hasSlots(shard.id) else { return nil }
-        let slots = known ?? state.slots.slots(of: shard.id)
+        let slots = state.slots.slots(of: shard.id)
         let members = [shard.primary] + shard.replicas
         let copies = members.filter {
             isUp($0) && ($0 == shard.primary || view.isInSync($0, in: shard))

@@ -10,8 +10,11 @@ package struct FindingTracker: Sendable {
     private let service: ClusterService
     /// The version of this program.
     private let release: String
+    private let executor: (any TaskExecutor)?
 
-    package init(_ service: ClusterService, release: String) {
+    /// - Parameter executor: Runs the rules, whose time grows with the cluster.
+    package init(_ service: ClusterService, release: String, executor: (any TaskExecutor)? = nil) {
+        self.executor = executor
         self.service = service
         self.release = release
     }
@@ -23,8 +26,10 @@ package struct FindingTracker: Sendable {
     package func track(after former: NodeReport?) async -> NodeReport? {
         let published = service.published
         if published.findings.isNew(published.content.generation) || published.plans.awaitsMember {
-            let rules = rules(for: service.view.lastKnown)
-            published.findings.date(rules.all, hasReports: false, at: rules.wallTime)
+            await withTaskExecutorPreference(executor) {
+                let rules = rules(for: service.view.lastKnown)
+                published.findings.date(rules.all, hasReports: false, at: rules.wallTime)
+            }
         }
         let report = ownReport()
         guard report != former else { return former }
