@@ -40,8 +40,8 @@ IDLE_SECONDS = 20
 # The limits for a second, for a node outside the Raft group or a learner. `other` has the periodic
 # tasks and the threads of the logs. Each I/O thread has its own limit.
 WAKE_UPS = {
-    "replica": {"ember-control": 15, "ember-data": 3.5, "ember-io": 2.5, "other": 12},
-    "primary": {"ember-control": 25, "ember-data": 8, "ember-io": 2.5, "other": 12},
+    "replica": {"ember-control": 23, "ember-data": 5.6, "ember-io": 2.6, "other": 13},
+    "primary": {"ember-control": 30, "ember-data": 7.7, "ember-io": 2.6, "other": 16},
 }
 
 

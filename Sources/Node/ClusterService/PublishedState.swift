@@ -269,9 +269,12 @@ package final class PublishedState: Sendable {
         resumeWaiters(view, at: now)
     }
 
-    /// Ends the waits for a view that are satisfied or late. The control thread calls it at each
-    /// tick, because a quiet node publishes few views.
-    package func checkWaiters(at now: Instant) { resumeWaiters(view, at: now) }
+    /// Ends the waits for a view that are late. The control thread calls it at each tick, because a
+    /// quiet node publishes few views.
+    package func checkWaiters(at now: Instant) {
+        let isDue = state.withLock { $0.waiters.contains { $0.deadline <= now } }
+        if isDue { resumeWaiters(view, at: now) }
+    }
 
     /// Publishes the deadline of this node's lease. Without a valid lease, commands wait for a new
     /// one until `end`.

@@ -42,7 +42,7 @@ struct DataTimers {
     mutating func cancel(_ name: Name) { deadlines[name.rawValue] = .distantFuture }
 
     /// Cancels a timer that will be set to a later deadline. Unlike after ``cancel(_:)``, the real
-    /// timer is set anew, and does not wake the thread at the old deadline.
+    /// timer is set anew, so that the driver takes no step at the old deadline.
     mutating func postpone(_ name: Name) {
         cancel(name)
         armed = .distantFuture

@@ -89,7 +89,7 @@ private final class RestingShard {
 
 @Suite struct RestTests {
     @Test(arguments: [ClusterSettings.Durability.sync, .async])
-    func `an idle replica wakes twice a second, and shows no lag`(
+    func `an idle replica works twice a second, and shows no lag`(
         _ durability: ClusterSettings.Durability
     ) throws {
         let shard = try RestingShard(durability)
