@@ -246,9 +246,10 @@ extension ClusterEngine {
             return
         }
         let level = settings.highestLevel
+        let isEighth = level >= .eighth
         let entry = ClusterCommand.found(
             founder: local.id, address: local.address, at: level, lease: settings.leaseLength,
-            durability: level >= .eighth ? settings.durability : nil)
+            durability: isEighth ? settings.durability : nil, sharesEntries: isEighth)
         proposeInternally(entry, at: now)
     }
 

@@ -3,8 +3,8 @@ import EmberCluster
 // The byte layouts of the Raft log's commands with kind numbers from 32 on. The number is followed
 // by a length-prefixed record, so that a later version can add fields:
 //   32 found         founder, address, feature level, and a lease length if it names one or has a
-//                    tail; tagged: 1 durability
-//   33 raise level   feature level, varint seen
+//                    tail; tagged: 1 durability, 2 shares entries
+//   33 raise level   feature level, varint seen; tagged: 1 shares entries
 //   34 admit node    admission, varint level; tagged: 1 node profile
 //   35 replicate     node, shard, optional varint epoch
 //   36 set in-sync   shard, varint primary since, list of in-sync members
@@ -35,17 +35,18 @@ extension ClusterCommand {
     /// Encodes a command whose kind number is 32 or higher, as that number and a record.
     func encodeRecord(into writer: inout WireWriter) {
         switch self {
-        case .found(let founder, let address, let level, let lease, let durability):
+        case .found(let founder, let address, let level, let lease, let durability, let shares):
             writer.record(kind: 32) { writer in
                 writer.value(founder)
                 writer.value(address)
                 writer.value(level)
-                writer.firstSettings(lease: lease, durability: durability)
+                writer.firstSettings(lease: lease, durability: durability, sharesEntries: shares)
             }
-        case .raiseLevel(let level, let seen):
+        case .raiseLevel(let level, let seen, let shares):
             writer.record(kind: 33) { writer in
                 writer.value(level)
                 writer.varint(seen)
+                writer.tagged(1, flag: shares)
             }
         case .expireLeases(let revision): writer.record(kind: 48) { $0.varint(revision) }
         case .rejoinNode(let node, let address, let nonce):
@@ -112,8 +113,12 @@ extension ClusterCommand {
             self = .found(
                 founder: try reader.value(), address: try reader.value(), at: try reader.value(),
                 lease: try reader.trailingLeaseLength(),
-                durability: try reader.tagged(1, "durability"))
-        case 33: self = .raiseLevel(try reader.value(), seen: try reader.counter("seen"))
+                durability: try reader.tagged(1, "durability"),
+                sharesEntries: try reader.taggedFlag(2, "shares entries"))
+        case 33:
+            self = .raiseLevel(
+                try reader.value(), seen: try reader.counter("seen"),
+                sharesEntries: try reader.taggedFlag(1, "shares entries"))
         case 48: self = .expireLeases(before: try reader.counter("revision"))
         case 49:
             self = .rejoinNode(
@@ -178,11 +183,12 @@ extension WireReader {
 extension WireWriter {
     /// Writes the end of the entry `found`. The lease length is optional only without a tail.
     fileprivate mutating func firstSettings(
-        lease: Duration?, durability: ClusterSettings.Durability?
+        lease: Duration?, durability: ClusterSettings.Durability?, sharesEntries: Bool
     ) {
-        guard lease != nil || durability != nil else { return }
+        guard lease != nil || durability != nil || sharesEntries else { return }
         leaseLength(lease ?? ClusterSettings.defaultLeaseLength)
         tagged(1, durability)
+        tagged(2, flag: sharesEntries)
     }
 }
 

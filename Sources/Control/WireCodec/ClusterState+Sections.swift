@@ -28,7 +28,7 @@
 //   17 audit      list of changes, list of refusals; missing when there are none
 //   18 receipts   list; missing when there are none
 //   19 functions  function table; missing before the first library
-//   24 formation  missing unless nodes have formed or joined the cluster by themselves
+//   24 formation  missing unless nodes have joined by themselves, or the cluster shares entries
 //   26 key jobs   list; missing when there are none
 //   27 spec       varint revision, optional spec; missing before the first spec
 //   28 maintenances list; missing when there are none

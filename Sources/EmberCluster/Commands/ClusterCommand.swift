@@ -71,12 +71,14 @@ public enum ClusterCommand: Hashable, Sendable {
     /// `lease` is the first ``ClusterSettings/leaseLength``; nil for the default. `durability` is
     /// the first ``ClusterSettings/durability``, and also chooses
     /// ``ClusterSettings/WithoutReplicas/auto``. It needs level 8; nil keeps the initial values.
+    /// `sharesEntries` lets the log have a ``batch(_:)``, and needs level 8 too.
     case found(
         founder: NodeID, address: NodeAddress, at: FeatureLevel, lease: Duration? = nil,
-        durability: ClusterSettings.Durability? = nil)
+        durability: ClusterSettings.Durability? = nil, sharesEntries: Bool = false)
     /// Raises the feature level, after checking that every member's binary supports it. Refused if
     /// a node was admitted after revision `seen`, because that node was not checked.
-    case raiseLevel(FeatureLevel, seen: Revision)
+    /// `sharesEntries` is as for `found`.
+    case raiseLevel(FeatureLevel, seen: Revision, sharesEntries: Bool = false)
     /// The node becomes a replica of the shard. Refused if the shard has another epoch by then.
     case replicate(NodeID, ShardID, expecting: ShardEpoch?)
     /// Replaces the shard's in-sync set, as reported by the primary that was set at `primarySince`.

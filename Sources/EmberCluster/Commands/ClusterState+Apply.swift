@@ -85,14 +85,16 @@ extension ClusterState {
         case .arriveNode(let id, let nonce): return arrive(id, nonce)
         case .blockJob(let id, let blockers):
             return set(\.blockers, of: id, to: blockers, index)
-        case .found(let founder, let address, let level, let lease, let durability):
+        case .found(let founder, let address, let level, let lease, let durability, let shares):
             guard nodes.isEmpty else { return .unchanged }
             featureLevel = level
+            formation.sharesEntries = shares
             settings.leaseLength = lease
             if let durability { settings = SettingsChange(founding: durability).changed(settings) }
             let shard = ShardID(madeAt: index, in: id)
             return form(ClusterNode(id: founder, address: address, shard: shard), index)
-        case .raiseLevel(let level, let seen): return raise(to: level, seen: seen, index)
+        case .raiseLevel(let level, let seen, let shares):
+            return raise(to: level, seen: seen, sharesEntries: shares, index)
         case .expireLeases(let revision): return expireLeases(before: revision)
         case .replicate(let node, let shard, let epoch):
             return replicate(node, shard, expecting: epoch, index)

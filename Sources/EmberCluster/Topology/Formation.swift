@@ -82,6 +82,9 @@ package struct Formation: Hashable, Sendable {
     package var decision: FoundingAttempt?
     package var isLaidOut = false
     package var newcomers = OrderedTable<Newcomer>()
+    /// Whether all members read ``ClusterCommand/batch(_:)`` and ``NodeProfile``. Earlier builds of
+    /// level 8 do not, and never set this, so their clusters can be upgraded one by one.
+    package var sharesEntries = false
 
     package init() {}
 }

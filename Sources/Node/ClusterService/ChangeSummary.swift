@@ -59,7 +59,7 @@ extension ChangeSummary {
         case .bumpEpoch(let shard): self.init(name, of: "shard:\(shard)")
         case .configure(let change): self.init(name, of: whole, change.summary)
         case .automate(.specify(let spec?)): self.init(name, of: whole, spec.summary)
-        case .raiseLevel(let level, _):
+        case .raiseLevel(let level, _, _):
             self.init("set_feature_level", of: whole, "\(level.number)")
         case .changeFunctions(.load(let libraries, let policy)) where !libraries.isEmpty:
             let names = libraries.map(\.name).joined(separator: " ")

@@ -42,6 +42,18 @@ import WireCodec
         #expect(try #require(cluster.state(0)).nodes.allSatisfy { !$0.zone.isEmpty })
     }
 
+    @Test func `an earlier build of level 8 cannot join a cluster that shares entries`() throws {
+        let cluster = VirtualCluster(nodes: 2, seed: 7)
+        cluster.run(for: .milliseconds(200))
+        let joiner = try #require(cluster.nodes[1].engine).peerIdentity
+        let admission = NodeAdmission(
+            id: joiner.node, address: joiner.address, slots: SlotSet(), nonce: 1)
+        let target = try #require(cluster.state(0)).id
+        cluster.deliver(.request(id: 1, .join(admission, into: target)), to: 0, from: joiner)
+        cluster.run(for: .milliseconds(200))
+        #expect(count("admit_node", in: cluster) == 0)
+    }
+
     @Test func `each change of a shared entry has its own outcome`() throws {
         let cluster = VirtualCluster.bootstrapped(5, seed: 3)
         cluster.run(for: .seconds(3))

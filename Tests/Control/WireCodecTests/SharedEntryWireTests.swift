@@ -41,6 +41,25 @@ import WireCodec
         #expect(try BusRequest(wireBytes: request.wireBytes) == request)
     }
 
+    @Test func `only a log that says so shares entries, also after a snapshot`() throws {
+        for shares in [false, true] {
+            let founding = ClusterCommand.found(
+                founder: node, address: address, at: .eighth, lease: .seconds(2),
+                sharesEntries: shares)
+            let old = ClusterCommand.found(founder: node, address: address, at: .seventh)
+            for entries in [
+                [founding], [old, .raiseLevel(.eighth, seen: 1, sharesEntries: shares)],
+            ] {
+                var state = ClusterState(id: cluster)
+                for (entry, index) in zip(entries, Revision(1)...) {
+                    _ = state.apply(try ClusterCommand(wireBytes: entry.wireBytes), at: index)
+                }
+                #expect(
+                    try ClusterState(wireBytes: state.wireBytes).formation.sharesEntries == shares)
+            }
+        }
+    }
+
     @Test func `a batch inside another command is unreadable`() {
         for entry in [stamped(.batch([]), 1), .batch([.batch([])])] {
             #expect(throws: WireError.self) { try ClusterCommand(wireBytes: entry.wireBytes) }

@@ -147,7 +147,7 @@ extension ClusterEngine {
     }
 
     /// The cluster has this feature level, or a higher one that this node has not heard of.
-    var knownLevel: FeatureLevel { max(state.featureLevel, local.level ?? .oldest) }
+    private var knownLevel: FeatureLevel { max(state.featureLevel, local.level ?? .oldest) }
 
     /// Refuses a change that needs a higher feature level than the cluster has. Older members could
     /// not decode it, neither in the log nor in a request to the leader.

@@ -17,9 +17,7 @@ extension ClusterEngine {
 
     /// Whether this node leads, and lets the change wait for others of its kind.
     func queues(_ command: ClusterCommand) -> Bool {
-        guard raft.isLeader, ClusterCommand.batch([]).level <= state.featureLevel else {
-            return false
-        }
+        guard raft.isLeader, state.formation.sharesEntries else { return false }
         switch command.change {
         // An admission has an entry of its own, but shares the write and the messages.
         case .admitNode: return true

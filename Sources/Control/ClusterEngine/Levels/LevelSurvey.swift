@@ -37,6 +37,6 @@ package struct LevelSurvey: Equatable, Sendable {
 
     /// The entry that takes the cluster to the level.
     package func command(raisingTo level: FeatureLevel) -> ClusterCommand {
-        .raiseLevel(level, seen: seen)
+        .raiseLevel(level, seen: seen, sharesEntries: level > .oldest)
     }
 }

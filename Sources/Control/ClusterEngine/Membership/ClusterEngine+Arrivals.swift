@@ -38,8 +38,12 @@ extension ClusterEngine {
             return outbox.reply(.refused(.joinRefused(refusal)), as: id, to: peer)
         }
         var admission = admission.by(peer)
-        // Older members cannot read a profile, so the node reports its parts after the join.
-        if ClusterCommand.admitNode(admission).level > knownLevel { admission.profile = nil }
+        if !state.formation.sharesEntries {
+            // Some members may not read a profile, so the node reports its parts after the join.
+            admission.profile = nil
+        } else if admission.profile == nil {
+            return outbox.reply(.refused(.joinerIsEarlierBuild), as: id, to: peer)
+        }
         request(.admission(admission), for: .peer(request: id, peer), at: now)
     }
 
@@ -119,6 +123,15 @@ extension ClusterEngine {
         guard raft.isLeader, state.arrivals[peer.node]?.nonce == nonce else { return }
         proposeInternally(.cancelJoin(peer.node, nonce: nonce), at: now)
     }
+}
+
+extension ClusterError {
+    /// The joiner knows level 8, but not the shared entries that this cluster's log has.
+    fileprivate static let joinerIsEarlierBuild = ClusterError.unsupported(
+        """
+        the joining node runs an earlier build, which cannot read this cluster's log; install the \
+        cluster's version of ember-node on that node
+        """)
 }
 
 extension NodeAddress {

@@ -7,7 +7,8 @@ package import EmberCluster
 // Newcomer         node, address, varint replicas, list of nodes
 // FormationStep    0 promise: attempt; 1 decide: attempt; 2 lay out: list of lists of nodes;
 //                  3 enroll: newcomer; 4 finish: node; 5 lay out databases: list of nodes
-// Formation        optional promise, optional decision, bool is laid out, records of Newcomer
+// Formation        optional promise, optional decision, bool is laid out, records of Newcomer;
+//                  tagged: 1 shares entries
 
 extension FoundingAttempt: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -76,6 +77,7 @@ extension Formation: WireCodable {
         writer.optional(decision)
         writer.bool(isLaidOut)
         writer.records(newcomers)
+        writer.tagged(1, flag: sharesEntries)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -84,6 +86,7 @@ extension Formation: WireCodable {
         decision = try reader.optional("decision")
         isLaidOut = try reader.bool("is laid out")
         newcomers = OrderedTable(try reader.table("newcomers", limit: Newcomer.countLimit))
+        sharesEntries = try reader.taggedFlag(1, "shares entries")
         try reader.refuseDefaults("formation", self == Formation())
     }
 }

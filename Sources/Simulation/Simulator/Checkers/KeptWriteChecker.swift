@@ -30,7 +30,7 @@ final class KeptWriteChecker: Checker {
     private var guards: [Origin: [NodeID]] = [:]
     /// The log in which each failover has chosen its primary.
     private var choices: [Origin: Timeline] = [:]
-    private var seenEntries: Set<LogIndex> = []
+    private var seenChanges: [LogIndex: Set<ClusterCommand>] = [:]
     private var judged: Set<Origin> = []
 
     func acknowledged(_ position: HistoryPosition, by node: SimNode, in world: World) {
@@ -54,7 +54,8 @@ final class KeptWriteChecker: Checker {
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0,
             let (command, index) = action.change,
-            let state = node.process?.engine.state, seenEntries.insert(index).inserted
+            let state = node.process?.engine.state,
+            seenChanges[index, default: []].insert(command).inserted
         else { return }
         var inSync = inSyncSets[state.timeline] ?? [:]
         defer { inSyncSets[state.timeline] = inSync }

@@ -84,7 +84,7 @@ final class KeyChecker: Checker {
     }
 
     private var parts: [Origin: Part] = [:]
-    private var seenEntries: Set<Revision> = []
+    private var seenChanges: [Revision: Set<ClusterCommand>] = [:]
     private var pauses: [Revision: SlotPause] = [:]
     /// By their pause.
     private var arrivals: [Revision: Arrival] = [:]
@@ -362,7 +362,7 @@ final class KeyChecker: Checker {
         guard world.plan.replicaCount > 0,
             let (command, index) = action.change,
             let timeline = node.process?.summary.timeline,
-            seenEntries.insert(index.rawValue).inserted
+            seenChanges[index.rawValue, default: []].insert(command).inserted
         else { return }
         switch command {
         case .pauseSlots(let pause): pauses[index.rawValue] = pause
