@@ -31,6 +31,9 @@ import Testing
         // Without a death notice, the lost primaries keep their leases for a while.
         #expect(report.zoneLoss.duration > 1_000_000_000, "\(report.lines)")
         #expect(report.ordinary.messagesPerMinute > 0, "\(report.lines)")
+        // One in each direction to the leader, the feeder and two members of its shard, two for
+        // replication, and a few of gossip.
+        #expect(report.ordinary.connectionCount <= 12, "\(report.lines)")
         #expect(report.leader.bytesPerSecond > report.ordinary.bytesPerSecond, "\(report.lines)")
     }
 

@@ -4,7 +4,7 @@ package struct ScaleReport: Sendable {
     package struct Change: Sendable {
         /// The entries of the log until the cluster is at rest again.
         package var entryCount: Int64 = 0
-        /// Simulated nanoseconds until the goal was reached.
+        /// Simulated nanoseconds until the goal is reached, and the autopilot has no more steps.
         package var duration: Int64 = 0
     }
 

@@ -16,6 +16,8 @@ final class SimLink {
     var isWakeScheduled = false
     /// Nothing is read from it any more.
     var isBroken = false
+    /// The sender has closed it. What it has sent still arrives.
+    fileprivate var isClosed = false
     /// The sender knows that the link is broken.
     var isReported = false
     /// Pause before the next retransmission while the link is blocked. It doubles each time, as in
@@ -38,6 +40,11 @@ final class SimLink {
         self.port = port
         self.fromBootCount = fromBootCount
     }
+
+    /// A closed connection is gone when the receiver has read all of it.
+    func endIfDrained() {
+        if isClosed, inFlight.isEmpty { isBroken = true }
+    }
 }
 
 /// The sender's side of streams to one address, with the states of the runtime's `PeerStream`:
@@ -58,7 +65,7 @@ final class SimStream {
     /// Waiting for the connection.
     var queue: [[UInt8]] = []
     var pause: Int64 = SimStream.pauseMin
-    var isClosed = false
+    private(set) var isClosed = false
     var openedAt: Int64 = 0
 
     static let pauseMin: Int64 = 20_000_000
@@ -70,6 +77,13 @@ final class SimStream {
     init(to address: NodeAddress, for kind: FrameKind) {
         self.address = address
         self.kind = kind
+    }
+
+    func close() {
+        isClosed = true
+        guard case .open(let link) = state else { return }
+        link.isClosed = true
+        link.endIfDrained()
     }
 
     /// The peer has sent a message to this node, so it is probably reachable.

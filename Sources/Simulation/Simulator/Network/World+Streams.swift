@@ -116,6 +116,7 @@ extension World {
             if link.isBroken { return }
         }
         link.inFlight.removeFirst(position)
+        link.endIfDrained()
         if let next = link.inFlight.first { wake(link, at: next.arrival) }
     }
 
@@ -235,7 +236,7 @@ extension World {
     /// This node speaks for another cluster now: every stream begins again with a new hello. What
     /// was sent is still delivered.
     func restartStreams(of process: SimProcess) {
-        for stream in process.streams.values.joined() { stream.isClosed = true }
+        for stream in process.streams.values.joined() { stream.close() }
         process.streams = [:]
     }
 

@@ -260,10 +260,7 @@ package final class SimProcess {
 
     /// Messages that are already sent still arrive, perhaps long after later ones.
     func renewStreams(to address: NodeAddress) {
-        for stream in streams.removeValue(forKey: address.busPort) ?? [] {
-            stream.isClosed = true
-            if case .open(let link) = stream.state, link.inFlight.isEmpty { link.isBroken = true }
-        }
+        for stream in streams.removeValue(forKey: address.busPort) ?? [] { stream.close() }
     }
 }
 
