@@ -142,7 +142,7 @@ package struct ClusterEngine: Sendable {
             return clock.markDirty(at: now)
         }
         raft.tick(at: now)
-        gossip.tick(at: now)
+        gossip.tick(at: now, wallClock: milliseconds)
         probeRoutes(at: now)
         if clock.isDue(isLeader: raft.isLeader, at: now) { runPeriodicTasks(at: now) }
         clock.markDirty(at: now)

@@ -2,10 +2,12 @@ import EmberCluster
 
 /// Time as the engine knows it from its inputs, and the timer of its periodic tasks.
 struct EngineClock: Sendable {
-    /// Time between two runs of the periodic tasks while nothing waits. They run after the lower
-    /// bound if the node is awake anyway, and after half of it on other nodes than the leader.
-    /// There they are cheap, and so they join each probe and need no wake-up of their own.
+    /// Time between two runs of the periodic tasks while nothing waits. The leader runs them after
+    /// the lower bound if it is awake anyway.
     static let idleInterval = Duration.milliseconds(200)...Duration.milliseconds(300)
+    /// Other nodes run them after this time if they are awake anyway. The tasks are cheap there, so
+    /// they join each probe and need no wake-up of their own.
+    private static let sharedInterval = Duration.milliseconds(100)
     /// Time between two runs of the periodic tasks while a call, a job or a failover is pending.
     static let busyInterval = Duration.milliseconds(50)
 
@@ -48,8 +50,8 @@ struct EngineClock: Sendable {
     // MARK: Timer
 
     func isDue(isLeader: Bool, at now: Instant) -> Bool {
-        let pause = Self.idleInterval.lowerBound
-        return now >= min(deadline, lastRun.advanced(by: isLeader ? pause : pause / 2))
+        let pause = isLeader ? Self.idleInterval.lowerBound : Self.sharedInterval
+        return now >= min(deadline, lastRun.advanced(by: pause))
     }
 
     /// The periodic tasks have run, so all earlier deadlines are met.

@@ -27,6 +27,8 @@ extension GossipCore {
         let sentAt: Instant
         let timeoutAt: Instant
         var endsAt: Instant
+        /// The pause between the end of this probe and the next one, if it is answered directly.
+        var restNanoseconds: Int64 = 0
         var helpers: [NodeID] = []
         var nackers: [NodeID] = []
     }
@@ -163,31 +165,33 @@ extension GossipCore {
 
     // MARK: The course of a probe
 
-    mutating func advanceProbing(at now: Instant) {
+    mutating func advanceProbing(at now: Instant, wallClock: Int64?) {
         switch probing {
         case .off: break
-        case .idle(let until, _):
-            if until <= now { beginProbe(at: now) }
+        case .idle(let until, let wasAnswered):
+            guard until <= now else { return }
+            beginProbe(ofRound: wasAnswered ? wallClock.flatMap(roundTarget) : nil, at: now)
         case .direct(let probe):
             if probe.timeoutAt <= now { askHelpers(probe, at: now) }
         case .indirect(let probe):
             if probe.endsAt <= now {
                 failProbe(probe, at: now)
-                beginProbe(at: now)
+                beginProbe(ofRound: nil, at: now)
             }
         }
     }
 
-    private mutating func beginProbe(at now: Instant) {
+    private mutating func beginProbe(ofRound roundTarget: Int?, at now: Instant) {
         let endsAt = now.after(timing.probeInterval * Int64(healthScore + 1))
-        guard let position = nextProbeTarget() else {
+        guard let position = roundTarget ?? nextProbeTarget() else {
             probing = .idle(until: endsAt)
             return
         }
         let target = members.id(at: position)
-        let probe = Probe(
+        var probe = Probe(
             target: target, standing: members[position].standing, sequence: nextSequence(),
             sentAt: now, timeoutAt: now.after(timing.probeTimeout), endsAt: endsAt)
+        if roundTarget != nil { probe.restNanoseconds = timing.round - timing.probeInterval }
         probing = .direct(probe)
         counters.probesSent += 1
         send(.ping(sequence: probe.sequence, target: target), to: target)
@@ -212,7 +216,8 @@ extension GossipCore {
     private mutating func concludeProbe(_ probe: Probe, by path: ProbePath, at now: Instant) {
         counters.probesAcked += 1
         adjustHealthScore(by: -1)
-        probing = .idle(until: probe.endsAt, mayWait: true)
+        let rest = path == .direct ? probe.restNanoseconds : 0
+        probing = .idle(until: probe.endsAt.after(rest), mayWait: true)
         guard let position = members.position(of: probe.target) else { return }
         members.noteAnswer(at: position, by: path)
         if path == .direct {
@@ -298,6 +303,28 @@ extension GossipCore {
     }
 
     // MARK: The order of probes
+
+    /// Above this number of members, probes follow rounds. In a small cluster, the shuffled orders
+    /// reach each member regularly enough.
+    private static let smallClusterLimit = 32
+
+    /// The member to probe in the present round; nil if the shuffled order applies.
+    ///
+    /// If all members choose independently, a failed one waits one probe interval for its next ping
+    /// on average, and sometimes five. In a round, all members probe at the same distance in the
+    /// list, so each gets exactly one ping. It then waits 7/12 of a round on average, and at most
+    /// two. So rounds of one and a half intervals find a failure sooner, with fewer packets. Any
+    /// suspicion ends them, because it needs confirmations quickly.
+    private func roundTarget(wallClock: Int64) -> Int? {
+        guard memberCount > Self.smallClusterLimit, suspicions.isEmpty, healthScore == 0,
+            let own = members.selfPosition
+        else { return nil }
+        let round = wallClock / (timing.round / 1_000_000)
+        var shared = SplitMix64(seed: UInt64(truncatingIfNeeded: round))
+        let distance = 1 + Int(shared.next() % UInt64(members.count))
+        let position = (own + distance) % memberCount
+        return members[position].health.isPresent ? position : nil
+    }
 
     /// Returns the next alive or suspect member in the shuffled probe order, so that each is probed
     /// once before any is probed twice.

@@ -152,12 +152,18 @@ public struct GossipCore: Sendable {
     /// A tick that comes more than two probe intervals after ``nextDeadline`` shows that this
     /// process was stalled. Probes and suspicions then do not time out, because their answers may
     /// be waiting unread in the socket.
-    public mutating func tick(at now: Instant) {
+    public mutating func tick(at now: Instant) { tick(at: now, wallClock: nil) }
+
+    /// Does whatever is due, and lets the members of a large, calm cluster probe in rounds.
+    ///
+    /// - Parameter wallClock: Milliseconds since 1970. A wrong clock only delays a detection a
+    /// little.
+    package mutating func tick(at now: Instant, wallClock: Int64?) {
         let deadline = nextDeadline
         guard deadline <= now else { return }
         let isLate = deadline.after(timing.probeInterval * 2) < now
         if isLate, settings.usesLifeguard { recoverFromStall(at: now) }
-        advanceProbing(at: now)
+        advanceProbing(at: now, wallClock: wallClock)
         advanceRelays(at: now)
         expireSuspicions(at: now)
         gossipIfDue(at: now)

@@ -5,6 +5,8 @@ import EmberCluster
 struct GossipTiming: Sendable {
     let probeInterval: Int64
     let probeTimeout: Int64
+    /// The time between two probes while they follow rounds.
+    let round: Int64
     let gossipInterval: Int64
     let gossipToDead: Int64
     /// When a helper without an answer from the target sends its nack: at 80 % of the probe
@@ -17,6 +19,7 @@ struct GossipTiming: Sendable {
     init(_ settings: GossipSettings) {
         probeInterval = settings.probeInterval.wholeNanoseconds
         probeTimeout = settings.probeTimeout.wholeNanoseconds
+        round = probeInterval * 3 / 2
         gossipInterval = settings.gossipInterval.wholeNanoseconds
         gossipToDead = settings.gossipToDeadDuration.wholeNanoseconds
         nackDelay = probeTimeout * 4 / 5

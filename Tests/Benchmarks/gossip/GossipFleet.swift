@@ -173,7 +173,7 @@ final class GossipFleet {
         if item == EventQueue.Event.wake {
             if nodes[index].wakeAt <= now { nodes[index].wakeAt = .max }
             guard nodes[index].isUp, !nodes[index].isStalled else { return }
-            nodes[index].core.tick(at: Instant(nanoseconds: now))
+            nodes[index].core.tick(at: Instant(nanoseconds: now), wallClock: now / 1_000_000)
             return drain(index)
         }
         switch payloads[Int(item)] {
@@ -201,7 +201,7 @@ final class GossipFleet {
     private func resume(_ index: Int) {
         guard nodes[index].isUp else { return }
         nodes[index].isStalled = false
-        nodes[index].core.tick(at: Instant(nanoseconds: now))
+        nodes[index].core.tick(at: Instant(nanoseconds: now), wallClock: now / 1_000_000)
         drain(index)
         let backlog = nodes[index].backlog
         nodes[index].backlog = []

@@ -134,6 +134,7 @@ extension ClusterEngine {
             holder.beganToServe(at: now)
             participant.primaryFound(at: now)
             outbox.log(.leaseGained)
+            outbox.invalidateView()
             // Renew a long lease early. The granted request may have reported an outage, which the
             // leader would otherwise believe in until the next regular renewal.
             if length > OutageWatch.delay { holder.askSoon() }
