@@ -83,7 +83,7 @@ package struct EngineSettings: Sendable {
     /// Default 60 s.
     package var jobTimeout: Duration = .seconds(60)
 
-    /// The number of nodes that one job joins to the cluster at a time. Default 256: as many
+    /// The most nodes that one job joins to the cluster at a time. Default 256: as many
     /// new connections as the bus accepts at once. Lower: more waves, and every member applies each
     /// wave by itself.
     package var concurrentJoinLimit = 256

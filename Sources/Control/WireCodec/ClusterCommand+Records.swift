@@ -35,32 +35,8 @@ extension ClusterCommand {
     /// Encodes a command whose kind number is 32 or higher, as that number and a record.
     func encodeRecord(into writer: inout WireWriter) {
         switch self {
-        case .found(let founder, let address, let level, let lease, let durability, let shares):
-            writer.record(kind: 32) { writer in
-                writer.value(founder)
-                writer.value(address)
-                writer.value(level)
-                writer.firstSettings(lease: lease, durability: durability, sharesEntries: shares)
-            }
-        case .raiseLevel(let level, let seen, let shares):
-            writer.record(kind: 33) { writer in
-                writer.value(level)
-                writer.varint(seen)
-                writer.tagged(1, flag: shares)
-            }
+        case .found, .raiseLevel, .rejoinNode, .admitNode: encodeMembership(into: &writer)
         case .expireLeases(let revision): writer.record(kind: 48) { $0.varint(revision) }
-        case .rejoinNode(let node, let address, let nonce):
-            writer.record(kind: 49) { writer in
-                writer.value(node)
-                writer.value(address)
-                writer.uint64(nonce)
-            }
-        case .admitNode(let admission):
-            writer.record(kind: 34) { writer in
-                writer.value(admission)
-                writer.varint(UInt64(admission.level))
-                writer.tagged(1, admission.profile)
-            }
         case .replicate(let node, let shard, let epoch):
             writer.record(kind: 35) { writer in
                 writer.value(node)
@@ -109,25 +85,8 @@ extension ClusterCommand {
     /// Decodes the record of a command whose kind number is 32 or higher.
     init(kind: UInt8, from reader: inout WireReader) throws(WireError) {
         switch kind {
-        case 32:
-            self = .found(
-                founder: try reader.value(), address: try reader.value(), at: try reader.value(),
-                lease: try reader.trailingLeaseLength(),
-                durability: try reader.tagged(1, "durability"),
-                sharesEntries: try reader.taggedFlag(2, "shares entries"))
-        case 33:
-            self = .raiseLevel(
-                try reader.value(), seen: try reader.counter("seen"),
-                sharesEntries: try reader.taggedFlag(1, "shares entries"))
+        case 32...34, 49: self = try Self(membership: kind, from: &reader)
         case 48: self = .expireLeases(before: try reader.counter("revision"))
-        case 49:
-            self = .rejoinNode(
-                try reader.value(), try reader.value(), nonce: try reader.uint64("nonce"))
-        case 34:
-            var admission: NodeAdmission = try reader.value()
-            admission.level = try reader.levelNumber()
-            admission.profile = try reader.tagged(1, "node profile")
-            self = .admitNode(admission)
         case 35:
             self = .replicate(
                 try reader.value(), try reader.value(),
@@ -166,6 +125,64 @@ extension ClusterCommand {
         case 68: self = .formation(try reader.value())
         case 57: self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
         default: self = try Self(jobUpdate: kind, from: &reader)
+        }
+    }
+}
+
+// The commands that decide who is a member, and which formats the members must read.
+extension ClusterCommand {
+    private func encodeMembership(into writer: inout WireWriter) {
+        switch self {
+        case .found(let founder, let address, let level, let lease, let durability, let shares):
+            writer.record(kind: 32) { writer in
+                writer.value(founder)
+                writer.value(address)
+                writer.value(level)
+                writer.firstSettings(lease: lease, durability: durability, sharesEntries: shares)
+            }
+        case .raiseLevel(let level, let seen, let shares):
+            writer.record(kind: 33) { writer in
+                writer.value(level)
+                writer.varint(seen)
+                writer.tagged(1, flag: shares)
+            }
+        case .rejoinNode(let node, let address, let nonce):
+            writer.record(kind: 49) { writer in
+                writer.value(node)
+                writer.value(address)
+                writer.uint64(nonce)
+            }
+        case .admitNode(let admission):
+            writer.record(kind: 34) { writer in
+                writer.value(admission)
+                writer.varint(UInt64(admission.level))
+                writer.tagged(1, admission.profile)
+            }
+        default: preconditionFailure("\(name) is not about membership")
+        }
+    }
+
+    private init(membership kind: UInt8, from reader: inout WireReader) throws(WireError) {
+        switch kind {
+        case 32:
+            self = .found(
+                founder: try reader.value(), address: try reader.value(), at: try reader.value(),
+                lease: try reader.trailingLeaseLength(),
+                durability: try reader.tagged(1, "durability"),
+                sharesEntries: try reader.taggedFlag(2, "shares entries"))
+        case 33:
+            self = .raiseLevel(
+                try reader.value(), seen: try reader.counter("seen"),
+                sharesEntries: try reader.taggedFlag(1, "shares entries"))
+        case 49:
+            self = .rejoinNode(
+                try reader.value(), try reader.value(), nonce: try reader.uint64("nonce"))
+        case 34:
+            var admission: NodeAdmission = try reader.value()
+            admission.level = try reader.levelNumber()
+            admission.profile = try reader.tagged(1, "node profile")
+            self = .admitNode(admission)
+        default: preconditionFailure("kind \(kind) is not about membership")
         }
     }
 }

@@ -83,8 +83,7 @@ extension ClusterState {
         case .admitNode(let admission): return admit(admission, index)
         case .cancelJoin(let id, let nonce): return withdraw(id, nonce, index)
         case .arriveNode(let id, let nonce): return arrive(id, nonce)
-        case .blockJob(let id, let blockers):
-            return set(\.blockers, of: id, to: blockers, index)
+        case .blockJob(let id, let blockers): return set(\.blockers, of: id, to: blockers, index)
         case .found(let founder, let address, let level, let lease, let durability, let shares):
             guard nodes.isEmpty else { return .unchanged }
             featureLevel = level

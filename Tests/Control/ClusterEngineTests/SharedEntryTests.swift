@@ -112,6 +112,41 @@ import WireCodec
         #expect(cluster.run(for: .seconds(2)) { cluster.isAgreed && cluster.holdsLease(joiner) })
     }
 
+    @Test(arguments: [(200, 64), (1_500, 16)])
+    func `the waves follow the time of a join`(milliseconds: Int, nextWave: Int) throws {
+        let own = try #require(VirtualCluster(nodes: 1, seed: 8).nodes[0].engine).peerIdentity
+        let targets = (0..<200).map { JoinTarget(host: "host-\($0)", respPort: 1, busPort: 2) }
+        var gathering = NodeGathering(targets, own: own)
+        let start = Instant(nanoseconds: 1_000_000_000)
+        #expect(gathering.beginMeetings(limit: 256, at: start).count == 32)
+        for position in 0..<32 { gathering.meetingEnded(at: position, .success(own.node)) }
+        let later = start.advanced(by: .milliseconds(milliseconds))
+        #expect(gathering.beginMeetings(limit: 256, at: later).count == nextWave)
+    }
+
+    @Test func `a joiner whose contact is slow asks it a few times a second`() {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 9)
+        let joiner = cluster.addNode()
+        cluster.run(for: .milliseconds(200))
+        var requestCount = 0
+        cluster.filter = { message, sender in
+            switch message {
+            case .request(_, .topology), .request(_, .standing):
+                if sender == joiner { requestCount += 1 }
+                return sender != joiner
+            default: return true
+            }
+        }
+        _ = cluster.answer(
+            joiner,
+            .meet(
+                JoinTarget(
+                    host: cluster.nodes[0].address.host,
+                    respPort: cluster.nodes[0].address.respPort,
+                    busPort: cluster.nodes[0].address.busPort), .meet), within: .seconds(4))
+        #expect((1...10).contains(requestCount))
+    }
+
     @Test func `the first change after a quiet time is due at once, and the next ones wait`() {
         let start = Instant(nanoseconds: 1_000_000_000)
         var queue = ProposalQueue()

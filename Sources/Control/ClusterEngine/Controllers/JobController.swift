@@ -121,7 +121,7 @@ struct JobController: Sendable {
         let blockers = gathering.blockers(with: view.refusals)
         if blockers != job.blockers { return [.addBlocker(blockers)] }
         guard gathering.isComplete else {
-            let meetings = run.gathering.beginMeetings(limit: concurrentJoinLimit)
+            let meetings = run.gathering.beginMeetings(limit: concurrentJoinLimit, at: now)
             return [.setPhase(run.joining.show(gathering.phase, at: now))] + meetings
         }
         if case .join(let target) = job.kind, let shard = target.replicaOf {

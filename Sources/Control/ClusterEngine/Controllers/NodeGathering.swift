@@ -8,6 +8,8 @@ struct NodeGathering: Sendable {
         /// The node at the address; nil until it is a member.
         var node: NodeID?
         var isMeeting = false
+        /// When the last meeting began, until ``window`` has taken account of it.
+        var begunAt: Instant?
         /// The error of the last attempt to add the node, if it failed.
         var error: ClusterError?
         /// Since when no node answers at the address, or the node is in another cluster that
@@ -17,6 +19,13 @@ struct NodeGathering: Sendable {
 
     /// In the order of the job's targets.
     private var targets: [Target]
+    /// How many meetings may be in progress. Each quick join adds one, and each slow one takes one
+    /// away. So the waves double on separate machines, but do not starve a shared one.
+    private var window = 2 * NodeGathering.windowMin
+
+    private static let windowMin = 16
+    /// A join is a dozen messages and flushes. If it takes longer than this, they wait in queues.
+    private static let quickJoinLimit = Duration.seconds(1)
 
     /// How long a job continues while nobody listens at one of its addresses, or while the name is
     /// unknown. Both are normal for a container that is starting.
@@ -43,14 +52,20 @@ struct NodeGathering: Sendable {
 
     /// Returns a `meet` step (an invitation to join) for each node that should be contacted now, so
     /// that at most `limit` are in progress.
-    mutating func beginMeetings(limit: Int) -> [JobStep] {
-        let free = max(0, limit - targets.count(where: \.isMeeting))
+    mutating func beginMeetings(limit: Int, at now: Instant) -> [JobStep] {
+        for position in targets.indices where targets[position].node != nil {
+            guard let begunAt = targets[position].begunAt.take() else { continue }
+            window += begunAt.duration(to: now) <= Self.quickJoinLimit ? 1 : -1
+        }
+        window = min(max(window, Self.windowMin), limit)
+        let free = max(0, window - targets.count(where: \.isMeeting))
         let idle = targets.indices.filter { position in
             let target = targets[position]
             return target.node == nil && !target.isMeeting && target.error?.isRetryable != false
         }
         return idle.prefix(free).map { position in
             targets[position].isMeeting = true
+            targets[position].begunAt = now
             return .meet(targets[position].address, position: position)
         }
     }

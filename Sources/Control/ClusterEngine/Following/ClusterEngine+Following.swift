@@ -117,7 +117,8 @@ extension ClusterEngine {
         _ reply: TopologyReply, to id: UInt64, from peer: PeerIdentity, at now: Instant
     ) {
         if follower.preview.awaits(id) { return previewCame(reply, from: peer, at: now) }
-        guard follower.takeAnswer(id, at: now) else { return }
+        let isAwaited = follower.takeAnswer(id, at: now)
+        guard isAwaited || isPulling && follower.takeOverdueAnswer(id) else { return }
         let committed = raft.commitIndex
         let gathered = follower.gatheredByteCount
         // The leader may have sent the same entries meanwhile. That is no failure of the peer.
@@ -132,7 +133,7 @@ extension ClusterEngine {
         if hasEntries || raft.commitIndex > committed || follower.gatheredByteCount > gathered {
             follower.progressed(with: peer.address, at: now)
             pullTopology(at: now)
-        } else if isPulling {
+        } else if isPulling, isAwaited {
             follower.failed(at: now)
         }
         if !isPulling { follower.caughtUp() }

@@ -14,7 +14,7 @@ extension ClusterEngine {
     /// Above this number of nodes, a node outside the Raft group asks only ``searchLimit`` members
     /// at a time. All nodes search together when the leader fails, and must leave the voters time
     /// for the election.
-    private static let smallClusterLimit = 32
+    static let smallClusterLimit = 32
     private static let searchLimit = 3
 
     /// Whether this node is outside the Raft group.
@@ -155,10 +155,11 @@ extension ClusterEngine {
     mutating func seekLeader(at now: Instant) {
         guard isSeeking(at: now) || isForcedSoleVoter else { return askForConfirmation(at: now) }
         let isSparing = isObserver && state.nodes.count > Self.smallClusterLimit
-        let isPatient =
+        let isSlow =
             raft.configuration.isVoter(local.raftID)
             || isSparing && leaseKey == nil && calls.isEmpty
-        let interval = isPatient ? settings.searchInterval : settings.searchInterval / 3
+        var interval = isSlow ? settings.searchInterval : settings.searchInterval / 3
+        if isPatient { interval = settings.searchInterval * 3 }
         guard guide.isSearchDue(every: interval, at: now) else { return }
         let members = knownMembers()
         let limit = isSparing ? Self.searchLimit : .max

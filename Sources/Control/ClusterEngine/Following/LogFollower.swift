@@ -38,6 +38,8 @@ struct LogFollower: Sendable {
     private var request: Request?
     /// The last request that was dropped before its timeout. Its answer does not count as late.
     private var droppedID: UInt64?
+    /// The latest requests that have timed out. Their answers may still bring what is wanted.
+    private var overdueIDs: [UInt64] = []
     /// Attempts in a row that brought nothing.
     private(set) var failureCount = 0
     private var parts = StateAssembler()
@@ -122,6 +124,7 @@ struct LogFollower: Sendable {
     mutating func isRequestDue(at now: Instant) -> Bool {
         if let request {
             guard request.at.advanced(by: timeout) <= now else { return false }
+            overdueIDs = overdueIDs.suffix(Self.failureLimit - 1) + [request.id]
             failed(at: now)
         }
         return notBefore <= now
@@ -175,6 +178,17 @@ struct LogFollower: Sendable {
         return true
     }
 
+    /// Whether the answer belongs to a request that has timed out, and is still of use. Without
+    /// such answers, a node whose source is slower than its timeout would get nothing at all.
+    mutating func takeOverdueAnswer(_ id: UInt64) -> Bool {
+        guard let position = overdueIDs.firstIndex(of: id) else { return false }
+        overdueIDs.remove(at: position)
+        return dispute == nil && parts.nextPart == nil
+    }
+
+    /// A node that has just joined knows only its contact, which may be answering many others.
+    mutating func expectFirstState() { timeout = .seconds(2) }
+
     /// The number of bytes of a snapshot that have been received so far.
     var gatheredByteCount: Int { parts.byteCount }
 
@@ -209,6 +223,7 @@ struct LogFollower: Sendable {
         precondition(dispute == nil, "the state is disputed already")
         dispute = Dispute()
         request = nil
+        overdueIDs = []
         dropState()
         notBefore = now
     }

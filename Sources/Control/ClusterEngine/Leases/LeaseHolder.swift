@@ -63,10 +63,12 @@ struct LeaseHolder: Sendable {
 
     // MARK: Requests
 
-    func isRequestDue(for key: LeaseKey, at now: Instant) -> Bool {
+    /// - Parameter backingOff: Whether the pause doubles while the requests have no answer.
+    func isRequestDue(for key: LeaseKey, backingOff: Bool = false, at now: Instant) -> Bool {
         if nextRequest <= now { return true }
+        let waited = backingOff ? unansweredSince?.duration(to: lastRequest) : nil
         return deadline(for: key) <= now.advanced(by: drift.shortened(length) / 3)
-            && lastRequest.advanced(by: urgentInterval) <= now
+            && lastRequest.advanced(by: max(urgentInterval, waited ?? .zero)) <= now
     }
 
     /// Records a sent request and schedules the next one for when the wall clock shows a multiple

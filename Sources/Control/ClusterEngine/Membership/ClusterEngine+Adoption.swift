@@ -49,6 +49,7 @@ extension ClusterEngine {
         restartMachines(at: now)
         shareMembership(at: now)
         if !new.isFounder {
+            follower.expectFirstState()
             want(LogIndex(new.raftID.rawValue), from: new.contact, isUrgent: true, at: now)
         }
         clock.wake(at: now)

@@ -83,8 +83,9 @@ extension ClusterEngine {
             controllers.pendingAdmissions.remove(admission.nonce)
         }
         guard raft.isLeader, outcome == .changed else { return }
-        // The next step waits for these nodes, and gossip would take a second to reach them all.
+        // The next step begins at once. Gossip would take a second to reach all nodes that it needs.
         switch change.action {
+        case .seal, .unseal: clock.wake(at: now)
         case .admitNode(let admission): noteMixedHosts(admission)
         case .replicate(let node, let shard, _):
             inform(node, at: now)

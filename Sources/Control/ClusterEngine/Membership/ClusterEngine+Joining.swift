@@ -188,8 +188,6 @@ extension ClusterEngine {
         let seal = ClusterSeal(
             target: target.cluster, contact: target.address, nonce: random.next())
         proposeInternally(.seal(seal), at: now)
-        // Wake up soon, so that admission is requested as soon as the entry above is applied.
-        clock.wake(by: now.advanced(by: .milliseconds(10)))
     }
 
     // MARK: 4) Asking
@@ -280,6 +278,18 @@ extension ClusterEngine {
         if verdict == .leftJoins, introduction.canAdmit, isAlike, !settings.forming.isOn {
             self.seal(into: introduction, at: now)
         }
+    }
+
+    /// Whether this node repeats its requests slowly, because it is joining, or is one of many
+    /// without slots. Hundreds of such nodes wait for one leader while a cluster forms. If they
+    /// hurried, a leader that is late would get ever more requests, and never catch up.
+    var isPatient: Bool {
+        if state.seal != nil { return calls.isEmpty }
+        if raft.lastIndex == .zero { return !local.identity.isFounder && !local.awaitsReadmission }
+        guard isObserver, state.nodes.count > Self.smallClusterLimit, !participant.isPaused,
+            let shard = state.nodes[local.id]?.shard
+        else { return false }
+        return !state.slots.hasSlots(shard)
     }
 
     // MARK: Taking back
