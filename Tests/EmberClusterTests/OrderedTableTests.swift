@@ -87,6 +87,7 @@ private struct CountedRecord: Identifiable, Equatable, Sendable {
     ) {
         let records = model.sorted { $0.key < $1.key }.map { Record(id: $0.key, value: $0.value) }
         #expect(table.elements == records, comment)
+        #expect(table.first { $0.id > 400 } == records.first { $0.id > 400 }, comment)
         #expect(Array(IteratorSequence(table.makeIterator())) == records, comment)
         #expect(table.indices.map { table[$0] as Record } == records, comment)
         #expect((-1...600).allSatisfy { table[$0]?.value == model[$0] }, comment)

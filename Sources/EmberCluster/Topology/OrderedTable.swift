@@ -211,6 +211,18 @@ extension OrderedTable: RandomAccessCollection {
         return pages[page].elements[position - pages[page].start]
     }
 
+    /// The matching element with the lowest id. Unlike a loop over the table, it reads the elements
+    /// in their places.
+    public func first(where isWanted: (Element) throws -> Bool) rethrows -> Element? {
+        for page in pages {
+            let offset = try page.elements.withUnsafeBufferPointer { elements in
+                try elements.indices.first { try isWanted(elements[$0]) }
+            }
+            if let offset { return page.elements[offset] }
+        }
+        return nil
+    }
+
     /// An iterator at the lowest id.
     public func makeIterator() -> Iterator { Iterator(pages: pages) }
 }
