@@ -22,7 +22,7 @@ extension ClusterEngine {
                 + meetings.servicedCount + gather.callerCount() + forwards.count)
         guard !local.isAdopting else { return }
         addresses.checkInvariants(against: state.nodes)
-        stateMachine.checkInvariants()
+        stateMachine.checkInvariants(of: local.id)
         checkGossipMembers()
         checkState()
         checkLease()

@@ -83,7 +83,7 @@ package struct ClusterEngine: Sendable {
         let whole = try snapshotBytes.map(ClusterState.init(wireBytes:))
         let end = LogPosition(index: recovered.snapshot.index, term: recovered.snapshot.term)
         stateMachine = StateMachine(
-            whole ?? ClusterState(id: local.cluster),
+            whole ?? ClusterState(id: local.cluster), of: local.id,
             at: whole == nil || end.index == .zero ? .start : end, keepsEvents: settings.keepsEvents
         )
         raft = RaftCore(

@@ -17,11 +17,28 @@ struct StateMachine: Sendable {
         let deadline: Instant
     }
 
+    /// What the state says about this node. Each input reads that several times for the lease, and
+    /// the searches would be its largest cost in a large cluster.
+    struct OwnRecords: Equatable, Sendable {
+        let node: NodeID
+        /// The shard whose primary it is.
+        let ledShard: Shard?
+        /// The process that the log names for it.
+        let boot: Boot?
+
+        init(of node: NodeID, in state: ClusterState) {
+            self.node = node
+            ledShard = state.shard(ledBy: node)
+            boot = state.processes[node]?.boot
+        }
+    }
+
     /// The most waiters that are kept. Further requests get no answer, so their senders report this
     /// node as lagging.
     private static let waiterLimit = 1_024
 
     private(set) var state: ClusterState
+    private(set) var own: OwnRecords
     private(set) var applied: LogIndex
     /// Revision and hash of the topology, for other nodes, as of ``endBatch()``.
     private(set) var topologyHint = TopologyHint.none
@@ -34,8 +51,9 @@ struct StateMachine: Sendable {
     private var published = LogIndex.zero
 
     /// - Parameter position: The last entry that the state includes.
-    init(_ state: ClusterState, at position: LogPosition = .start, keepsEvents: Bool) {
+    init(_ state: ClusterState, of node: NodeID, at position: LogPosition, keepsEvents: Bool) {
         self.state = state
+        own = OwnRecords(of: node, in: state)
         applied = position.index
         if keepsEvents { history = EventHistory(of: state, at: position) }
     }
@@ -48,6 +66,7 @@ struct StateMachine: Sendable {
         _ command: ClusterCommand, of entry: RaftEntry<ClusterCommand>, time: Int64?
     ) -> ApplyOutcome {
         let outcome = state.apply(command, at: entry.index.rawValue)
+        own = OwnRecords(of: own.node, in: state)
         snapshots.applied(byteCount: entry.byteCount)
         advance(to: entry, time: command.time ?? time)
         return outcome
@@ -66,9 +85,10 @@ struct StateMachine: Sendable {
         topologyHint = TopologyHint(revision: state.revision, hash: hasher.hash(of: state))
     }
 
-    /// Stops the process if the hash differs from the one that is computed from scratch. It would
-    /// also differ after an entry that changed the topology but not the revision.
-    func checkInvariants() {
+    /// Stops the process if a derived value differs from the one that is computed from scratch. The
+    /// hash would also differ after an entry that changed the topology but not the revision.
+    func checkInvariants(of node: NodeID) {
+        precondition(own == OwnRecords(of: node, in: state), "the records of \(node) are outdated")
         let expected = TopologyHint(revision: state.revision, hash: state.topologyHash64)
         precondition(topologyHint == expected, "the hint is \(topologyHint), not \(expected)")
     }
@@ -78,6 +98,7 @@ struct StateMachine: Sendable {
     /// Replaces the state with that of a received snapshot.
     mutating func install(_ whole: ClusterState, at position: LogPosition) {
         state = whole
+        own = OwnRecords(of: own.node, in: state)
         applied = position.index
         history?.restart(with: whole, at: position)
         snapshots.trust()
@@ -87,13 +108,15 @@ struct StateMachine: Sendable {
     /// marked as wrong, so that a restart does not bring the wrong state back.
     mutating func repair(with whole: ClusterState) {
         state = whole
+        own = OwnRecords(of: own.node, in: state)
         history?.restart(with: whole)
         snapshots.distrust()
     }
 
     /// Resets everything, because this node begins a new log in the given cluster.
-    mutating func restart(in cluster: ClusterID) {
+    mutating func restart(in cluster: ClusterID, as node: NodeID) {
         install(ClusterState(id: cluster), at: .start)
+        own = OwnRecords(of: node, in: state)
         snapshots = SnapshotShelf()
         waiters = []
         published = .zero

@@ -34,12 +34,12 @@ extension GossipCore {
         let suspects = members.positions.filter { members[$0].health == .suspect }
             .map { members.id(at: $0) }
         precondition(
-            suspects == suspicions.elements.map(\.id),
-            "\(suspects) are suspects, not \(suspicions.elements.map(\.id))")
-        let deadline = suspicions.elements.map(\.deadline).min() ?? .distantFuture
+            suspects == suspicions.all.map(\.id),
+            "\(suspects) are suspects, not \(suspicions.all.map(\.id))")
+        let deadline = suspicions.all.map(\.deadline).min() ?? .distantFuture
         precondition(
             suspicions.nextDeadline == deadline, "\(suspicions.nextDeadline) is not \(deadline)")
-        for suspicion in suspicions.elements {
+        for suspicion in suspicions.all {
             precondition(
                 suspicion.confirmations
                     <= min(suspicion.confirmationsWanted, suspicion.accusers.count - 1),

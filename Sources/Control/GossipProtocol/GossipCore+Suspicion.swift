@@ -134,7 +134,7 @@ extension GossipCore {
 
     mutating func expireSuspicions(at now: Instant) {
         guard suspicions.nextDeadline <= now else { return }
-        for suspicion in suspicions.elements where suspicion.deadline <= now {
+        for suspicion in suspicions.all where suspicion.deadline <= now {
             guard let position = members.position(of: suspicion.id) else { continue }
             let record = members[position]
             let death = GossipRumor(

@@ -9,7 +9,7 @@ struct SuspicionTable: Sendable {
 
     var isEmpty: Bool { table.isEmpty }
     /// Ordered by the suspect's id.
-    var elements: OrderedTable<Suspicion> { table }
+    var all: OrderedTable<Suspicion> { table }
 
     subscript(id: NodeID) -> Suspicion? {
         get { table.isEmpty ? nil : table[id] }

@@ -34,7 +34,7 @@ package struct Turn: Sendable {
         probes = engine.takeThreadProbes(at: now)
         identity = engine.peerIdentity
         actions = engine.takeActions()
-        changesTimeline = engine.state.timeline != identity.timeline
+        changesTimeline = engine.timeline != identity.timeline
         leaseDeadline = engine.leaseDeadline
         waitDeadline = engine.waitDeadline
         nextDeadline = engine.nextDeadline

@@ -3,6 +3,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import GossipProtocol
+import HostSystem
 import NodeRuntime
 import TestKit
 import Testing
@@ -39,6 +40,10 @@ import WireCodec
                     && view.state.nodes.allSatisfy { view.health(of: $0.id) == .alive }
             }
         }
+    }
+
+    @Test func `a death notice names as many receivers as a witness holds`() {
+        #expect(DeathNotice.receiverLimit == Witness.receiverLimit)
     }
 
     @Test func `nodes with one secret work together, and change it while they do`() async throws {

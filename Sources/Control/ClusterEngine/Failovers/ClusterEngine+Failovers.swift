@@ -40,8 +40,8 @@ extension ClusterEngine {
         }
         view.isPrimaryMissed =
             takeMissedPrimary(of: shard, at: now) || takeCutOffPrimary(of: shard, at: now)
-        // This reads all records of failovers, and matters only if the primary may be lost.
-        if view.hasEnded || leaseEnd < now || view.isPrimaryMissed {
+        // This reads all records of failovers, so skip it for a shard whose primary serves.
+        if controllers.failovers.mayReplacePrimary(in: view, at: now) {
             view.restraint = state.restraint(on: shard.id, at: view.wallClock)
         }
         view.stallAllowance = state.settings.stallAllowance

@@ -83,6 +83,11 @@ struct FailoverController: Sendable {
         attempts[shard]?.primarySince == since
     }
 
+    /// Whether an automatic failover may be due, so that ``View/restraint`` matters.
+    func mayReplacePrimary(in view: View, at now: Instant) -> Bool {
+        view.isPrimaryMissed || fence(in: view, at: now) != nil
+    }
+
     /// This node does not lead, so it decides nothing.
     mutating func stop() { self = FailoverController(restartWait: restartWait) }
 

@@ -20,7 +20,7 @@ extension ClusterEngine {
         // Do not serve until this node has applied the log entry that registers this process.
         // Before that, it may also lack older entries, such as those that have moved some of its
         // slots to other shards.
-        let isNamed = state.processes[local.id]?.boot == local.boot
+        let isNamed = stateMachine.own.boot == local.boot
         return !isSealed && isRunning && isFit && isNamed
     }
 
@@ -60,7 +60,7 @@ extension ClusterEngine {
     private var isRunning: Bool { !isSilent && !local.isAdopting && !local.hasLeft }
 
     /// The lease that this process can hold; nil if this node is no primary.
-    var leaseKey: LeaseKey? { state.leaseKey(of: local.id, boot: local.boot) }
+    var leaseKey: LeaseKey? { stateMachine.own.ledShard.map { LeaseKey(of: $0, boot: local.boot) } }
 
     // MARK: Holder
 

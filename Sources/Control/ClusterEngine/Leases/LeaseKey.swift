@@ -23,10 +23,12 @@ struct LeaseKey: Hashable, Sendable {
 extension ClusterState {
     /// The lease that a process of the node can hold; nil if the node is no primary.
     func leaseKey(of node: NodeID, boot: Boot) -> LeaseKey? {
-        guard let shard = nodes[node].flatMap({ shards[$0.shard] }), shard.primary == node else {
-            return nil
-        }
-        return LeaseKey(of: shard, boot: boot)
+        shard(ledBy: node).map { LeaseKey(of: $0, boot: boot) }
+    }
+
+    /// The shard whose primary the node is.
+    func shard(ledBy node: NodeID) -> Shard? {
+        nodes[node].flatMap { shards[$0.shard] }.flatMap { $0.primary == node ? $0 : nil }
     }
 
     /// The lease that ends when the command is applied; nil if none ends.

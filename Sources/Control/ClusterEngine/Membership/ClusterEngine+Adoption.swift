@@ -59,7 +59,7 @@ extension ClusterEngine {
     /// Resets all state machines, because nothing that they know of the old cluster holds in the
     /// new one.
     private mutating func restartMachines(at now: Instant) {
-        stateMachine.restart(in: local.cluster)
+        stateMachine.restart(in: local.cluster, as: local.id)
         recovery = LogRecovery()
         addresses = AddressBook()
         outbox.routes = PeerRoutes()

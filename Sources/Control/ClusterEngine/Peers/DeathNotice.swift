@@ -5,7 +5,7 @@ package import GossipProtocol
 /// ClusterEngine/DESIGN.md). Its witness sends it.
 package struct DeathNotice: Hashable, Sendable {
     /// A witness has room for this many addresses. The other members hear the news by gossip.
-    static let receiverLimit = 64
+    package static let receiverLimit = 64
 
     /// The prepared packet, with a stream offset of 0. ``packet(endingAt:)`` fills in the real one.
     package let packet: GossipPacket

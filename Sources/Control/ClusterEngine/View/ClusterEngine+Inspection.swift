@@ -19,6 +19,8 @@ extension ClusterEngine {
     package var isViewStale: Bool { outbox.isViewStale }
     /// Whether the log has users or tokens, also in entries that are not applied yet.
     package var knowsCredentials: Bool { (recovery.remembered ?? state).access.hasCredentials }
+    /// The timeline of the applied state. Reading it from another module would copy that state.
+    package var timeline: Timeline { state.timeline }
     package var raftStatus: RaftStatus { raft.status }
     package var term: Term { raft.term }
     /// Term and vote in memory. They may not be durable yet.

@@ -10,7 +10,12 @@ package struct ClusterView: Sendable {
     package let selfAddress: NodeAddress
     package let boot: Boot
     /// The decisions of the log, as far as they are applied here.
-    @Indirect package private(set) var state: ClusterState
+    package private(set) var state: ClusterState {
+        // The getter of a property wrapper would copy the whole state for each access.
+        _read { yield stateBox.wrappedValue }
+        set { stateBox.wrappedValue = newValue }
+    }
+    private var stateBox: Indirect<ClusterState>
     /// Hash of the topology in `state`, as gossip carries it.
     package let topologyHash: UInt64
     /// Observed health of every other member.
@@ -29,7 +34,7 @@ package struct ClusterView: Sendable {
     /// refuses reads afterwards.
     package var contactDeadline = Instant.distantFuture
     /// The latest events of the log, up to ``state``. Nil on a node that keeps none.
-    package var history: EventHistory?
+    @Indirect package var history: EventHistory? = nil
     /// After a restart: the last state on this node's disk, until the log is applied again. See
     /// ``lastKnown``.
     @Indirect package private(set) var remembered: ClusterState?
@@ -46,7 +51,7 @@ package struct ClusterView: Sendable {
         self.selfID = selfID
         self.selfAddress = selfAddress
         self.boot = boot
-        self.state = state
+        stateBox = Indirect(wrappedValue: state)
         self.topologyHash = topologyHash
         self.members = members
         self.raft = raft

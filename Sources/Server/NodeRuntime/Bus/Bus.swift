@@ -192,7 +192,7 @@ final class Bus {
     ///
     /// - Parameter deathNotice: Nil if the witness must send nothing.
     func setNotice(_ deathNotice: DeathNotice?, in cluster: ClusterID, with witness: Witness) {
-        let addresses = (deathNotice?.receivers ?? []).prefix(Witness.receiverLimit).compactMap {
+        let addresses = (deathNotice?.receivers ?? []).compactMap {
             names.known($0.host).first?.withPort(Int($0.busPort))
         }
         let notice = Notice(packet: deathNotice?.packet, addresses: addresses, cluster: cluster)
