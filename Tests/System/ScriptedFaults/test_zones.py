@@ -42,7 +42,7 @@ def test_a_zone_with_three_of_eight_nodes_is_lost_and_comes_back(fault):
             [finding] = needing_attention(cluster)
             assert finding["evidence"] == f"all 3 nodes of zone {zone} are down"
             for fact in ("has only one copy left", "needs a spare, but none is left",
-                         "has all copies again in the other zones"):
+                         "has all copies again"):
                 assert sum(fact in each for each in finding["facts"]) == 1, finding
             assert f"\n  - {finding['facts'][0]}\n" in cluster.emberctl("findings")
 

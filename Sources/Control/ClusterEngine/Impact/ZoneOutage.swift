@@ -4,7 +4,8 @@
 package import EmberCluster
 import GossipProtocol
 
-/// More than two thirds of the nodes of a zone are down, or were down together a short while ago.
+/// More than two thirds of the nodes of a zone are down, or have failed together a short while
+/// ago.
 ///
 /// Nodes in a granted maintenance window and leaving nodes are expected to stop, so they count
 /// neither as down nor for the size of the zone. A zone of one node has no outages.
@@ -38,20 +39,25 @@ package struct ZoneOutage: Sendable {
         func isMost(_ count: Int) -> Bool { count > 1 && count * 3 > tally.nodeCount * 2 }
         guard isMost(tally.down.count + tally.recovered.count) else { return nil }
         let now = view.wallMilliseconds
+        let wait = view.state.automation.spec?.repairWait ?? .zero
+        // A node often fails once more right after its return, for example because it cannot sync
+        // yet. Its record then has only that failure, but the one before ended within the wait.
+        func start(of record: FailureRecord) -> Int64 {
+            record.beganAt &- (record.earlierLength > .zero ? wait.wholeMilliseconds : 0)
+        }
         let open = tally.down.map { node in
             let record = view.state.failures[node].flatMap { $0.isFailing ? $0 : nil }
-            return (record?.beganAt ?? now)...Int64.max
+            return (record.map(start) ?? now)...Int64.max
         }
-        let ended = tally.recovered.map { $0.beganAt...max($0.beganAt, $0.endedAt ?? now) }
+        let ended = tally.recovered.map { start(of: $0)...max(start(of: $0), $0.endedAt ?? now) }
         guard let worst = (open + ended).mostSharedTime, isMost(worst.count) else { return nil }
         self.zone = zone
         nodeCount = tally.nodeCount
         down = tally.down
         returned = zip(tally.recovered, ended).filter { $1.contains(worst.time) }.map(\.0)
-        let wait = view.state.automation.spec?.repairWait ?? .zero
         if isMost(down.count) {
             phase = .down
-        } else if let calm = returned.map({ $0.healthyTime(at: now) }).min(),
+        } else if let calm = returned.map(view.timeSinceReturn).min(),
             calm < wait + Self.memory
         {
             phase = calm < wait ? .returning : .over
@@ -64,7 +70,7 @@ package struct ZoneOutage: Sendable {
 private struct ZoneTally {
     var nodeCount = 0
     var down: [NodeID] = []
-    /// The last failures of the nodes that were down, and are up again.
+    /// The last failures of the nodes that are up.
     var recovered: [FailureRecord] = []
 }
 
@@ -83,7 +89,7 @@ extension ClusterView {
             tallies[node.zone, default: ZoneTally()].nodeCount += 1
             if countsSuspects ? health != .alive : !health.isPresent {
                 tallies[node.zone]?.down.append(node.id)
-            } else if let record = state.failures[node.id], record.symptom == nil {
+            } else if let record = state.failures[node.id] {
                 tallies[node.zone]?.recovered.append(record)
             }
         }
@@ -91,6 +97,15 @@ extension ClusterView {
         return tallies.sorted { $0.key < $1.key }
             .compactMap { ZoneOutage(of: $0.key, $0.value, in: self) }
             .filter { outage in state.nodes.contains { $0.zone != outage.zone } }
+    }
+
+    /// For how long a node that is up has been back. An impairment keeps its failure open, so the
+    /// time counts from the impairment then. Otherwise a sick node would never count as back.
+    func timeSinceReturn(after record: FailureRecord) -> Duration {
+        guard let impairment = state.impairments[record.id] else {
+            return record.healthyTime(at: wallMilliseconds)
+        }
+        return Duration(between: impairment.noticedAt, and: wallMilliseconds)
     }
 }
 

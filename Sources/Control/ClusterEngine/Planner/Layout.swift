@@ -37,9 +37,8 @@ struct Layout {
         var defect: Defect?
         /// Whether it has failed together with its zone. It may be back.
         var hasFailedWithZone = false
-        /// Whether it has come back with its zone, and is not in sync yet or has not been up for
-        /// the repair wait.
-        var isSettling = false
+        /// Whether it has come back with its zone less than the repair wait ago.
+        var isJustBack = false
 
         var id: NodeID { node.id }
         var domain: Int { site.domain }
@@ -331,9 +330,9 @@ private struct Census {
             inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil,
             maintenance: maintenance, isOnProbation: isOnProbation)
         if zoneVictims.contains(node.id), let record = view.state.failures[node.id] {
-            let isNew = record.healthyTime(at: view.wallMilliseconds) < spec.repairWait
             member.hasFailedWithZone = true
-            member.isSettling = status == .up && (isNew || !isCopy)
+            member.isJustBack =
+                status == .up && view.timeSinceReturn(after: record) < spec.repairWait
         }
         return member
     }

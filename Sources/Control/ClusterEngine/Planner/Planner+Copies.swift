@@ -328,8 +328,10 @@ extension Planner {
     /// Where a new member should be located, as the end of a message: " on another host".
     func whereabouts(beside group: Layout.Group) -> String {
         guard hasZones(group) else { return " on another host" }
-        let taken = group.staying.compactMap { view.state.nodes[$0.id]?.zone }
+        let lost = layout.zoneOutages.filter { $0.phase == .down }.map(\.zone)
+        let taken = lost + group.staying.compactMap { view.state.nodes[$0.id]?.zone }
         let free = Array(layout.zones.lazy.filter { !taken.contains($0) }.prefix(4))
-        return free.isEmpty ? " in another zone" : " in zone \(free.joined(separator: " or "))"
+        guard free.isEmpty else { return " in zone \(free.joined(separator: " or "))" }
+        return lost.isEmpty ? " in another zone" : ""
     }
 }

@@ -7,10 +7,11 @@ import EmberCluster
 extension Planner {
     /// Whether a replica that the shard would otherwise drop must stay. That holds for every lost
     /// member during an outage, because the leader may be on one side of a partition. It also holds
-    /// for a member that keeps failing with its zone, because the node itself has no fault.
+    /// for a member that has just come back with its zone, because the outage itself makes it look
+    /// as if it kept failing, or could not stay in sync.
     func isKeptForZone(_ member: Layout.Member) -> Bool {
         member.status == .lost
-            ? layout.hasZoneOutage : member.defect == .flapping && member.isSettling
+            ? layout.hasZoneOutage : member.defect != nil && member.isJustBack
     }
 
     mutating func noteLostZones() {
@@ -60,7 +61,11 @@ extension Planner {
 extension Layout.Group {
     /// Whether a replica has come back with its zone, and cannot be relied on yet. The shard keeps
     /// its extra replicas meanwhile, so that a zone that fails again causes no second full sync.
-    var awaitsZone: Bool { replicas.contains(where: \.isSettling) }
+    var awaitsZone: Bool {
+        replicas.contains {
+            $0.isJustBack || $0.hasFailedWithZone && $0.isUsable && $0.inSync == nil
+        }
+    }
 
     /// Whether a replica is down with its zone.
     var lacksZone: Bool { replicas.contains { $0.hasFailedWithZone && $0.status != .up } }

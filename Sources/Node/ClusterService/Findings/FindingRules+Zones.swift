@@ -135,9 +135,9 @@ extension FindingRules {
         return [
             isWaiting && state.isAutomatic(.copies, by: spec)
                 ? "the autopilot uses spares once the nodes have been down for \(seconds) s" : nil,
-            copying,
-            fact(restored.map(\.id), "has", "have", "all copies again in the other zones"),
             fact(blocked(by: .needsNodes), "needs", "need", "a spare, but none is left"),
+            copying,
+            fact(restored.map(\.id), "has", "have", "all copies again"),
             fact(blocked(by: .noCandidate), "has", "have", "no suitable replica to hand over to"),
             "the autopilot removes no node until the zone is back",
         ].compactMap(\.self)

@@ -28,15 +28,20 @@ extension SpecCensus {
     }
 
     private func isReturning(_ zone: String) -> Bool {
-        let now = view.wallMilliseconds
         let records = nodes(in: zone).compactMap { state.failures[$0] }
-            .filter { $0.symptom == nil || !isPresent($0.id) }
-        return records.map(\.beganAt).contains { time in
-            let together = records.filter { $0.beganAt <= time && time <= $0.endedAt ?? .max }
-            return isMost(together.count, of: zone)
-                && together.contains {
-                    isPresent($0.id) && $0.healthyTime(at: now) < spec.repairWait
-                }
+        // A failure that follows another one within the wait continues it.
+        func start(of record: FailureRecord) -> Int64 {
+            record.beganAt - (record.earlierLength > .zero ? spec.repairWait.wholeMilliseconds : 0)
         }
+        return records.map(start).contains { time in
+            let together = records.filter { start(of: $0) <= time && time <= $0.endedAt ?? .max }
+            return isMost(together.count, of: zone) && together.contains(where: isJustBack)
+        }
+    }
+
+    private func isJustBack(_ record: FailureRecord) -> Bool {
+        let now = view.wallMilliseconds
+        let since = state.impairments[record.id]?.noticedAt ?? record.endedAt ?? now
+        return isPresent(record.id) && Duration(between: since, and: now) < spec.repairWait
     }
 }

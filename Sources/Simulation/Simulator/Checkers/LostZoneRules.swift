@@ -31,7 +31,7 @@ struct LostZoneRules {
         }
         let isShort = census.state.nodes.count < census.world.nodes.count
         let removals = report(.memberReplacedEarly, isShort ? ["a node is removed"] : [], after: 0)
-        guard !census.world.activeFaults.isEmpty else {
+        guard census.world.activeFaults.values.contains(where: { $0.duration > 0 }) else {
             return removals + report(.specNotReached, leftovers(spec), after: repairLimit)
         }
         // One more failure may cost the quorum.

@@ -99,6 +99,19 @@ import Testing
         #expect(spares == [6, 7, 8] && cluster.shape == "ab ac bc")
     }
 
+    @Test(arguments: [true, false])
+    mutating func `a member that returns impaired gets a repair wait to recover`(recovers: Bool) {
+        loseZone()
+        for node in zone { cluster.revive(node) }
+        pass(seconds: 2)
+        cluster.impair(3, .outOfSync)
+        pass(seconds: 30)
+        #expect(cluster.taken.count == 2)
+        if recovers { cluster.impair(3, nil) }
+        pass(seconds: 60)
+        #expect(spares == (recovers ? [6, 7, 8] : [3, 7, 8]))
+    }
+
     @Test mutating func `one more dead node is replaced too, but is not removed`() {
         cluster.addSpare(in: "b")
         for node in zone + [1] { cluster.kill(node) }
