@@ -109,6 +109,17 @@ import WireCodec
         #expect(cluster.nodes[3].engine?.leader != nil)
     }
 
+    @Test func `an older sighting does not return contact to a replica that lacks entries`() throws
+    {
+        isolate([3])
+        cluster.run(for: .seconds(11))
+        let known = try #require(cluster.raft(3)?.commitIndex.rawValue)
+        try sight { $0.committed = known + 1 }
+        try sight { $0.committed = known }
+        #expect(cluster.nodes[3].engine?.leader != nil)
+        #expect(!hasContact(3))
+    }
+
     @Test func `a replica that hears gossip but gets no entries loses contact`() {
         cluster.filter = { _, sender in sender != 3 }
         cluster.expectChange(.configure(SettingsChange(\.lagMax, .seconds(9))))

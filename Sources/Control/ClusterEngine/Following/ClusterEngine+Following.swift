@@ -87,10 +87,11 @@ extension ClusterEngine {
     private mutating func pullSource() -> NodeAddress? {
         if follower.dispute != nil { return leader.flatMap { address(of: $0) } }
         if let source = follower.source { return source }
-        // The feeder gets a second attempt, because it may apply an entry a moment after others.
+        // A feeder that has answered gets a second attempt, because it may apply an entry a moment
+        // after others.
         if isObserver, follower.failureCount < 2, let feeder = feeder(of: local.raftID),
             addresses.node(of: feeder).flatMap(health(of:)) == .alive,
-            let address = address(of: feeder), outbox.routes.isDirect(address)
+            let address = address(of: feeder), outbox.routes.isPrompt(address)
         {
             return address
         }

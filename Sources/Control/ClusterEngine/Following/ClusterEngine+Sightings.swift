@@ -53,7 +53,8 @@ extension ClusterEngine {
         let heard = raft.isLeader ? raft.status.quorumContact : raft.lastHeardLeader
         guard let leader = raft.leader, let heard, !isForcedSoleVoter else { return nil }
         var hint = LeaderGuide.Hint(leader: leader, term: raft.term, confirmedAt: min(heard, now))
-        hint.committed = applied
+        // A member that is catching up must not vouch for a node that lacks the same entries.
+        hint.committed = raft.isLeader ? applied : max(applied, guide.contact.heardCommit)
         return hint
     }
 
@@ -75,13 +76,15 @@ extension ClusterEngine {
         guard isObserver, sighting.timeline == sightedTimeline, !isFenced, !local.awaitsReadmission,
             !outbox.routes.mayHaveOldMessages(at: now), gossip.health(of: sender) != nil
         else { return }
+        // Sightings arrive in any order, so an older one must not lower what this node has to apply
+        // before it regains contact.
+        noteCommitted(through: max(hint.committed, guide.contact.heardCommit))
         guard hint.committed <= raft.commitIndex else {
             return wantGossiped(hint.committed, from: sender, at: now)
         }
         guard !isFed(at: now), hint.term >= raft.lastPosition.term, hint.leader != local.raftID,
             guide.hint != nil || age < leaderTimeout
         else { return }
-        noteCommitted(through: hint.committed)
         if guide.confirm(hint) { leaderChanged(to: hint.leader, in: hint.term, at: now) }
     }
 

@@ -14,7 +14,7 @@ struct ContactWatch: Sendable {
     private(set) var deadline = Instant.zero
     private var heardAt: Instant?
     /// The commit index that another node has reported last.
-    private var heardCommit = LogIndex.zero
+    private(set) var heardCommit = LogIndex.zero
 
     /// Another node says that entries up to here are committed.
     mutating func noteCommitted(through index: LogIndex) { heardCommit = index }

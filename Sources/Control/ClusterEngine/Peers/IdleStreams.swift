@@ -8,8 +8,9 @@ import RaftConsensus
 ///       ▲               │                           │
 ///       └─── message ───┴───────────────────────────┘
 ///
-/// Only the sender closes a stream, long after its last message. So no message is lost, and the
-/// receiver closes its end when it has read them all.
+/// Only the sender closes a stream, long after its last message. So a new message never meets a
+/// closed end, and the receiver closes its own when it has read everything. Only what a frozen peer
+/// has not taken by then is dropped, as on a broken stream.
 struct IdleStreams: Sendable {
     /// The part of an address that selects its streams.
     struct Endpoint: Hashable, Sendable {

@@ -76,6 +76,11 @@ struct PeerRoutes: Sendable {
         routes[address].map { $0.relay == nil && $0.probeCount < 2 } ?? true
     }
 
+    /// Whether the direct link works, and no request on it is overdue.
+    func isPrompt(_ address: NodeAddress) -> Bool {
+        routes[address].map { $0.relay == nil && $0.probeCount == 0 } ?? true
+    }
+
     /// Since when the member has answered only through relays.
     func relayedSince(_ address: NodeAddress) -> Instant? { routes[address]?.relayedSince }
 

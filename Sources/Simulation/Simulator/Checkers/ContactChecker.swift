@@ -23,9 +23,14 @@ final class ContactChecker: Checker {
         note(world.time, at: node)
     }
 
-    /// A sighting of the leader passes on the contact that its sender has, and adds none.
+    /// A sighting of the leader passes on the contact that its sender has, and adds none. It counts
+    /// only at a node that has the entries which it names.
     func received(_ packet: GossipPacket, by node: SimNode, in world: World) {
-        guard packet.sighting != nil, let time = timesByID[packet.sender] else { return }
+        guard let sighting = packet.sighting, let senderTime = timesByID[packet.sender],
+            let committed = node.process?.engine.commitIndex,
+            committed.rawValue >= sighting.committed
+        else { return }
+        let time = min(senderTime, world.time - Int64(sighting.ageMilliseconds) * 1_000_000)
         note(max(time, heardTimes[node.index, default: 0]), at: node)
     }
 

@@ -70,14 +70,19 @@ extension World {
         }
     }
 
+    /// A node whose options make it expect heartbeats several times as often as its leader sends
+    /// them does not count. It misses the leader between any two of them, as its operator has
+    /// asked.
     private var seeker: SimNode? {
         nodes.first { node in
             guard let process = node.process,
                 process.engine.isSeeking(at: node.clock.now(at: time))
             else { return false }
+            let limit = process.engine.settings.raft.heartbeatInterval * 2
             return nodes.compactMap(\.process).contains {
                 $0.summary.isLeader && $0.identity.cluster == process.identity.cluster
                     && $0.published.view.state.nodes[process.identity.node] != nil
+                    && $0.engine.settings.raft.heartbeatInterval <= limit
             }
         }
     }
