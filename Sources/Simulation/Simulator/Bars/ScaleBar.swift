@@ -13,9 +13,8 @@ import WireCodec
 
 /// What a cluster of a given size costs, and how soon it recovers from the loss of a zone.
 package struct ScaleBar: Sendable {
-    /// A smaller cluster has no node outside the Raft group. A larger one would outgrow
-    /// ``ClusterSpec/shardCountRange``.
-    package static let nodeCountRange = 12...2_700
+    /// A smaller cluster has no node outside the Raft group.
+    package static let nodeCountRange = 12...BootstrapManifest.nodeLimit
 
     private let nodeCount: Int
     private let seed: UInt64
@@ -89,11 +88,10 @@ private final class ScaleRun {
 
     // MARK: Phases
 
-    /// One bootstrap request names the nodes. Those beyond its limit join afterwards.
+    /// One bootstrap request names all nodes.
     func form() throws(Failure) -> ScaleReport.Change {
         enter("forming")
-        let count = world.plan.nodeCount
-        startNodes(upTo: min(count, BootstrapManifest.nodeLimit))
+        startNodes(upTo: world.plan.nodeCount)
         let first = running[0]
         try wait("the first node is ready") { first.process?.summary.nodeCount == 1 }
         world.cluster = first.identity?.cluster
@@ -102,7 +100,6 @@ private final class ScaleRun {
             writesSpec: true)
         submit(.bootstrap(manifest))
         try wait("the bootstrap is complete") { isComplete }
-        if running.count < count { try addNodes(upTo: count) }
         return try rest(since: 0, entry: 0)
     }
 
@@ -132,11 +129,20 @@ private final class ScaleRun {
         report.leader = load(of: [leader])
     }
 
+    /// The nodes join as spares. Then the spec gets more shards, and the autopilot makes them.
     func grow() throws(Failure) -> ScaleReport.Change {
         enter("growing")
         let begin = world.time
         let entry = entryCount
-        try addNodes(upTo: world.nodes.count)
+        let count = world.nodes.count
+        let former = running.count
+        startNodes(upTo: count)
+        for node in running[former...] { submit(.join(JoinTarget(node.address))) }
+        try wait("all nodes have joined") { leader?.process?.summary.nodeCount == count }
+        guard var spec = state?.automation.spec else { throw Failure(text: "there is no spec") }
+        spec.shardCount = count / Self.shardSize
+        world.propose(.automate(.specify(spec)), at: running[0])
+        try wait("the new shards are complete") { isComplete }
         return try rest(since: begin, entry: entry)
     }
 
@@ -176,18 +182,6 @@ private final class ScaleRun {
     private func submit(_ kind: Job.Kind) {
         let job = world.makeJob(kind, at: running[0], using: &random)
         world.propose(.createJob(job), at: running[0])
-    }
-
-    /// The nodes join as spares. Then the spec gets more shards, and the autopilot makes them.
-    private func addNodes(upTo count: Int) throws(Failure) {
-        let former = running.count
-        startNodes(upTo: count)
-        for node in running[former...] { submit(.join(JoinTarget(node.address))) }
-        try wait("all nodes have joined") { leader?.process?.summary.nodeCount == count }
-        guard var spec = state?.automation.spec else { throw Failure(text: "there is no spec") }
-        spec.shardCount = count / Self.shardSize
-        world.propose(.automate(.specify(spec)), at: running[0])
-        try wait("the new shards are complete") { isComplete }
     }
 
     // MARK: The state of the cluster
