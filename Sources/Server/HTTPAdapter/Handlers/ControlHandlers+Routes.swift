@@ -130,7 +130,9 @@ extension ControlHandlers {
         case .local: return handler
         case .inQuery: handler = hidingNodeID(from: handler)
         case .leader: fallback = .withoutReply
-        case .surveyor: fallback = .withoutSuccess
+        case .surveyor(let limit):
+            timeout = limit
+            fallback = .withoutSuccess
         case .primaryOfShard(let limit): timeout = limit
         case .inPath, .inQueryOrAll, .primaryOfSlot, .primaryOfDatabases: break
         }

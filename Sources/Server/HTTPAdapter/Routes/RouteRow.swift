@@ -48,7 +48,8 @@ struct RouteRow: Sendable {
         case leader
         /// For a read that asks all members, and that any node can answer: the Raft leader in a
         /// large cluster, and otherwise the local node. See ``ClusterView/surveyor``.
-        case surveyor
+        /// The timeout must exceed the time for which the leader waits for a silent member.
+        case surveyor(timeout: Duration = Forwarder.timeout)
         /// The primary of the shard in `{id}`.
         case primaryOfShard(timeout: Duration = Forwarder.timeout)
         /// The primary that serves `{slot}`.

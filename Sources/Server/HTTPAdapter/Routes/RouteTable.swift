@@ -25,7 +25,7 @@ extension ControlHandlers {
                 [.polls, .standalone, .showsClock], at: .inQuery),
             Row(
                 .get, "/v1/cluster/findings", "listFindings", .viewer, .later(listFindings),
-                [.polls, .standalone], at: .surveyor),
+                [.polls, .standalone], at: .surveyor()),
             Row(
                 .delete, "/v1/cluster/findings/{id}", "dismissFinding", .admin,
                 .change(Self.dismissFinding, of: .topology)),
@@ -100,8 +100,8 @@ extension ControlHandlers {
                 .change(Self.addNode, of: .topology, body: .small), [.waits, .standalone]),
             Row(
                 .get, "/v1/nodes/stats", "listNodeStatistics", .viewer, .later(listNodeStatistics),
-                [.polls, .standalone], at: .surveyor),
-            Row(.get, "/v1/latency", "getLatency", .viewer, .later(getLatency), at: .surveyor),
+                [.polls, .standalone], at: .surveyor()),
+            Row(.get, "/v1/latency", "getLatency", .viewer, .later(getLatency), at: .surveyor()),
             Row(.get, "/v1/nodes/{id}", "getNode", .viewer, .read(getNode), .standalone),
             Row(
                 .delete, "/v1/nodes/{id}", "removeNode", .operator,
@@ -174,7 +174,7 @@ extension ControlHandlers {
                 .polls, at: .inQueryOrAll),
             Row(
                 .get, "/v1/slots/weights", "getSlotWeights", .viewer, .later(getSlotWeights),
-                at: .surveyor),
+                at: .surveyor(timeout: .seconds(10))),
             Row(
                 .get, "/v1/slots/{slot}/keys", "listSlotKeys", .admin, .later(listSlotKeys), .polls,
                 at: .primaryOfSlot),
@@ -372,8 +372,8 @@ extension ControlHandlers {
             Row(.get, "/v1/keys/hot", "getHotKeys", .operator, .later(getHotKeys), .waits),
             Row(
                 .get, "/v1/slow_commands", "getSlowCommands", .operator, .later(getSlowCommands),
-                at: .surveyor),
-            Row(.get, "/v1/clients", "getClients", .operator, .later(getClients), at: .surveyor),
+                at: .surveyor()),
+            Row(.get, "/v1/clients", "getClients", .operator, .later(getClients), at: .surveyor()),
             Row(
                 .post, "/v1/clients/close", "closeClients", .operator,
                 .change(Self.closeClients, of: .topology, body: .keyPattern)),
