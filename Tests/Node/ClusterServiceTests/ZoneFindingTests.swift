@@ -80,6 +80,17 @@ struct ZoneFindingTests {
         #expect(finding.severity == .critical && claims(of: finding).last == "also down")
     }
 
+    @Test mutating func `many unavailable shards are one fact`() throws {
+        lose(2...10)
+        let finding = try #require(findings().first { $0.evidence.contains("zone c") })
+        #expect(!findings().contains { $0.code == .slotsUnserved })
+        #expect(
+            claims(of: finding).prefix(2) == [
+                "4 shards are unavailable, because no replica can take over",
+                "'emberctl findings --code slots_unserved' has advice for each of them",
+            ])
+    }
+
     @Test mutating func `a zone under maintenance is not lost`() {
         let id = JobID(high: 1, low: 1)
         let nodes = (6...10).map(node)

@@ -14,6 +14,8 @@ struct LostZone: Sendable {
     fileprivate let shards: [Shard]
     /// Their primaries are down, or are suspected to be.
     fileprivate var unserved: [ShardID] = []
+    /// Those of ``unserved`` that no replica can take over.
+    fileprivate var stranded: [ShardID] = []
     /// They have a primary, but no replica to confirm writes.
     fileprivate var readOnly: [ShardID] = []
     /// Their new replicas, and those that have come back, that are not in sync yet.
@@ -23,7 +25,7 @@ struct LostZone: Sendable {
 
     /// So many shards that no replica can take over keep their own findings, because each needs a
     /// decision from an operator. More would bury the cause.
-    private static let strandedShardLimit = 3
+    fileprivate static let strandedShardLimit = 3
 
     static func all(in view: ClusterView) -> [LostZone] {
         view.zoneOutages(countsSuspects: true).filter { $0.phase != .over && !$0.down.isEmpty }
@@ -39,11 +41,8 @@ struct LostZone: Sendable {
         // Without a leader no shard serves, and the finding about the leader says so.
         guard view.raft.leader != nil else { return }
         for shard in shards { add(shard, in: view) }
-        let stranded = unserved.compactMap { state.shards[$0] }.filter {
-            FailoverPreview($0, in: view).successor == nil
-        }
         guard stranded.count <= Self.strandedShardLimit else { return }
-        parts.subtract(stranded.map { Finding.id(of: .slotsUnserved, "shard:\($0.id)") })
+        parts.subtract(stranded.map { Finding.id(of: .slotsUnserved, "shard:\($0)") })
     }
 
     private mutating func add(_ shard: Shard, in view: ClusterView) {
@@ -51,6 +50,7 @@ struct LostZone: Sendable {
         explain(.noPromotableReplica, subject)
         if view.health(of: shard.primary) != .alive {
             unserved.append(shard.id)
+            if FailoverPreview(shard, in: view).successor == nil { stranded.append(shard.id) }
             explain(.slotsUnserved, subject)
             explain(.writesRefused, subject)
         } else if view.state.writeRefusal(of: shard) == .noReplica {
@@ -72,8 +72,14 @@ struct LostZone: Sendable {
 }
 
 extension FindingRules {
-    /// One finding for each lost zone.
-    package var zonesDown: [Finding] { lostZones.map(zoneDown) }
+    var zonesDown: [Finding] { lostZones.map(zoneDown) }
+
+    /// The findings about the lost zones, and those about the other nodes that are down.
+    package var absences: [Finding] {
+        zonesDown
+            + state.nodes.filter { view.health(of: $0.id) != .alive && !isInLostZone($0.id) }
+            .compactMap(nodeDown)
+    }
 
     private func zoneDown(_ zone: LostZone) -> Finding {
         let outage = zone.outage
@@ -106,10 +112,14 @@ extension FindingRules {
         }
         let single = short.filter { copyCount(of: $0) == 1 }.map(\.id)
         let reduced = short.filter { copyCount(of: $0) > 1 }.map(\.id)
+        let awaitingFailover = zone.unserved.filter { !zone.stranded.contains($0) }
         let isWell = summary.health != .failing && zone.unserved.isEmpty
         return [
             isWell ? "all shards serve reads and writes" : nil,
-            fact(zone.unserved, "has", "have", "no working primary"),
+            fact(zone.stranded, "is", "are", "unavailable, because no replica can take over"),
+            zone.stranded.count > LostZone.strandedShardLimit
+                ? "'emberctl findings --code slots_unserved' has advice for each of them" : nil,
+            fact(awaitingFailover, "is", "are", "waiting for a failover"),
             fact(zone.readOnly, "refuses", "refuse", "writes until a replica is in sync"),
             fact(single, "has", "have", "only one copy left"),
             fact(reduced, "has", "have", "fewer copies than usual"),
@@ -139,7 +149,9 @@ extension FindingRules {
             copying,
             fact(restored.map(\.id), "has", "have", "all copies again"),
             fact(blocked(by: .noCandidate), "has", "have", "no suitable replica to hand over to"),
-            "the autopilot removes no node until the zone is back",
+            zone.outage.phase == .down
+                ? "the autopilot removes no node until the zone is back"
+                : "the rest count as lost if no further node returns within \(seconds) s",
         ].compactMap(\.self)
     }
 

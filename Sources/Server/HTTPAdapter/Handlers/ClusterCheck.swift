@@ -50,8 +50,7 @@ struct ClusterCheck {
                 return ClusterCheck(name: name, passes: false, message: message)
             }
             let (codes, claim) = definition(of: name, view, summary)
-            let zones = name == .nodesAlive ? rules.zonesDown : []
-            let findings = zones.isEmpty ? codes.flatMap(rules.findings) : zones
+            let findings = name == .nodesAlive ? rules.absences : codes.flatMap(rules.findings)
             guard let first = findings.first(where: { $0.severity == .critical }) ?? findings.first
             else { return ClusterCheck(name: name, passes: true, message: claim) }
             let others = findings.count > 1 ? " (and \(findings.count - 1) more)" : ""
