@@ -2,7 +2,7 @@
 
   instructions  of the I/O thread, with fsync and no replica, as in the benchmark `instructions`
   calls         system calls of all members of a shard with default settings, by strace;
-                those of the idle shard are subtracted
+                those of a nearly idle shard are subtracted
   flushes       of a member of such a shard, on a disk with slow flushes
   idle          wake-ups in a second, by thread, in an idle cluster with default settings
 
@@ -34,6 +34,8 @@ INSTRUCTIONS = {"GET, P=1": 13_200, "GET, P=16": 2_800, "SET, P=1": 38_000, "SET
 SECONDS = 3
 # A flush must be slow beside the servers and clients, or its writes would depend on their speed.
 FSYNC_MS = 20
+# Without any write the links would rest, and their heartbeats would count as the cost of requests.
+IDLE_WRITES = 4
 # Latency probes end 5 s after the last request, and links rest a second after the last write.
 SETTLE_SECONDS = 15
 IDLE_SECONDS = 20
@@ -41,7 +43,7 @@ IDLE_SECONDS = 20
 # tasks and the threads of the logs. Each I/O thread has its own limit.
 WAKE_UPS = {
     "replica": {"ember-control": 23, "ember-data": 5.6, "ember-io": 2.6, "other": 13},
-    "primary": {"ember-control": 30, "ember-data": 7.7, "ember-io": 2.6, "other": 16},
+    "primary": {"ember-control": 28, "ember-data": 7.7, "ember-io": 2.6, "other": 16},
 }
 
 
@@ -93,8 +95,10 @@ def measure_calls(_: argparse.Namespace, table: Table) -> None:
         with FaultyCluster(1, replicas) as cluster:
             primary = cluster.primary_of("probe")
             fill(primary)
-            with traced(cluster.nodes) as idle:
-                time.sleep(SECONDS)
+            with primary.connect() as connection, traced(cluster.nodes) as idle:
+                for _write in range(IDLE_WRITES):
+                    connection("SET", "probe", 1)
+                    time.sleep(SECONDS / IDLE_WRITES)
             for case in CASES:
                 with entered(node.faults.slow_fsync(FSYNC_MS) for node in cluster.nodes):
                     with traced(cluster.nodes) as calls:
@@ -103,7 +107,7 @@ def measure_calls(_: argparse.Namespace, table: Table) -> None:
                 # The delay is itself a call.
                 del calls["clock_nanosleep"]
                 table.limit(f"replicas={replicas}, {case.name}: system calls",
-                            calls.total() / requests, bar=case.calls[replicas])
+                            calls.total() / (requests - IDLE_WRITES), bar=case.calls[replicas])
 
 
 def measure_flushes(_: argparse.Namespace, table: Table) -> None:
@@ -143,9 +147,9 @@ def measure_idle(_: argparse.Namespace, table: Table) -> None:
     rates = collections.defaultdict(list)
     for node, threads in zip(nodes, counts, strict=True):
         role = members[node.address]["role"]
-        named = [(name, count) for (name, _), count in threads.items() if name in WAKE_UPS[role]]
-        for name, count in [*named, ("other", threads.total() - sum(each for _, each in named))]:
-            rates[role, name].append(count / IDLE_SECONDS)
+        named = [(name, each) for (name, _), each in threads.items() if name in WAKE_UPS[role]]
+        for name, total in [*named, ("other", threads.total() - sum(each for _, each in named))]:
+            rates[role, name].append(total / IDLE_SECONDS)
     for role, limits in WAKE_UPS.items():
         for name, limit in limits.items():
             table.limit(f"idle {role}, {name}: wake-ups in a second",
