@@ -45,7 +45,7 @@ struct RumorQueue: Sendable {
                 && ($0.rumor.standing < standing || $0.rumor.accuser == rumor.accuser)
         }
         additions += 1
-        insert(Entry(rumor: rumor, byteCount: rumor.byteCountMax, number: additions))
+        insert([Entry(rumor: rumor, byteCount: rumor.byteCountMax, number: additions)])
         let surplus = max(0, entries.count - countLimit)
         entries.removeLast(surplus)
         return surplus
@@ -75,10 +75,8 @@ struct RumorQueue: Sendable {
         }
         guard !taken.isEmpty else { return [] }
         entries.removeSubrange(kept..<next)
-        for var entry in taken {
-            entry.transmissions += 1
-            if entry.transmissions < transmissionLimit { insert(entry) }
-        }
+        for index in taken.indices { taken[index].transmissions += 1 }
+        insert(taken.prefix { $0.transmissions < transmissionLimit })
         return taken.map(\.rumor)
     }
 
@@ -95,8 +93,18 @@ struct RumorQueue: Sendable {
         entries.removeAll()
     }
 
-    private mutating func insert(_ entry: Entry) {
-        entries.insert(entry, at: entries.partitioningIndex { !$0.precedes(entry) })
+    /// Inserts entries that are in order. Those of one packet mostly stay neighbours, so a long
+    /// queue is searched and moved once for all of them.
+    private mutating func insert(_ sorted: ArraySlice<Entry>) {
+        var rest = sorted
+        while let first = rest.first {
+            let position = entries.partitioningIndex { !$0.precedes(first) }
+            let isLast = position == entries.count
+            let count =
+                1 + rest.dropFirst().prefix { isLast || $0.precedes(entries[position]) }.count
+            entries.insert(contentsOf: rest.prefix(count), at: position)
+            rest = rest.dropFirst(count)
+        }
     }
 
     func checkInvariants() {
