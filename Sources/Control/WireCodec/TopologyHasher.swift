@@ -53,9 +53,11 @@ where Record.ID: Comparable & Sendable {
     /// others.
     mutating func encoding(of next: OrderedTable<Record>) -> [UInt8] {
         let changes = next.changes(since: table)
+        let addedCount = max(0, next.count - table.count)
         table = next
         guard !changes.isEmpty else { return bytes }
-        var writer = WireWriter(reservingCapacity: bytes.count + 128 * changes.count)
+        // These bytes are kept, so leave only the room that new records usually need.
+        var writer = WireWriter(reservingCapacity: bytes.count + 96 * (addedCount + 1))
         writer.varint(UInt64(next.count))
         var offset = exchange(&start, with: writer.count)
         var position = 0
