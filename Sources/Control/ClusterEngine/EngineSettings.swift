@@ -79,8 +79,8 @@ package struct EngineSettings: Sendable {
     /// Entries kept behind a snapshot for followers that lag a little. Default 1,024.
     package var snapshotTail: UInt64 = 1_024
 
-    /// How long the leader tries to complete a job, counted from when it starts to work on the job.
-    /// Default 60 s.
+    /// How long the leader tries to complete a job, counted from when it starts to work on the job,
+    /// or from the last node that has joined. Default 60 s.
     package var jobTimeout: Duration = .seconds(60)
 
     /// The most nodes that one job joins to the cluster at a time. Default 256: as many

@@ -33,6 +33,30 @@ import WireCodec
         }
     }
 
+    @Test func `a large cluster forms with a long lease, and serves with the usual one`() throws {
+        let cluster = VirtualCluster.bootstrapped(33, seed: 10)
+        let lengths = commands(of: cluster).compactMap { command in
+            if case .automate(.adaptLease(let length)) = command.action { length } else { nil }
+        }
+        #expect(lengths.first == .seconds(5))
+        #expect(cluster.run(for: .seconds(1)) { cluster.state(0)?.settings.raisedLease == nil })
+        #expect(count("adapt_lease", in: VirtualCluster.bootstrapped(5, seed: 10)) == 0)
+    }
+
+    @Test func `the lease stays long after forming if the machines stall`() {
+        var settings = ClusterSettings()
+        settings.leaseLength = .milliseconds(1_500)
+        var controller = LeaseController()
+        let now = Instant(nanoseconds: 1_000_000_000)
+        #expect(
+            controller.nextLength(needed: .zero, isForming: true, settings, at: now) == .seconds(5))
+        settings.raisedLease = .seconds(5)
+        #expect(controller.nextLength(needed: .seconds(3), settings, at: now) == .seconds(3))
+        settings.raisedLease = .seconds(3)
+        #expect(controller.nextLength(needed: .seconds(3), settings, at: now) == nil)
+        #expect(controller.nextLength(needed: .zero, settings, at: now) == nil)
+    }
+
     @Test func `a cluster of level 7 gets no batch and no profile`() throws {
         var settings = EngineSettings.brisk
         settings.featureLevels = [.seventh]

@@ -34,8 +34,10 @@ struct JobController: Sendable {
 
     private struct Run: Identifiable, Sendable {
         let id: JobID
-        let deadline: Instant
+        /// It counts from the last node that has joined, so a slow job fails only if it is stuck.
+        var deadline: Instant
         var gathering: NodeGathering
+        var memberCount: Int
         var joining = Progress<Job.Phase>()
         var awaited = Progress<NodeID>()
     }
@@ -77,6 +79,9 @@ struct JobController: Sendable {
 
     var isBusy: Bool { !runs.isEmpty }
 
+    /// The jobs that are taken up.
+    var runningIDs: [JobID] { runs.map(\.id) }
+
     /// This node does not lead, so it drives no jobs.
     mutating func stop() { runs = OrderedTable() }
 
@@ -104,7 +109,9 @@ struct JobController: Sendable {
             preconditionFailure("job \(job.id) adds no nodes")
         }
         let gathering = NodeGathering(targets, own: own)
-        runs[job.id] = Run(id: job.id, deadline: now.advanced(by: timeout), gathering: gathering)
+        runs[job.id] = Run(
+            id: job.id, deadline: now.advanced(by: timeout), gathering: gathering,
+            memberCount: gathering.nodes.count)
         return gathering.nodes
     }
 
@@ -112,6 +119,9 @@ struct JobController: Sendable {
     mutating func nextSteps(for job: Job, in view: View, at now: Instant) -> [JobStep] {
         guard var run = runs[job.id] else { preconditionFailure("job \(job.id) is not taken up") }
         defer { runs[job.id] = run }
+        let memberCount = run.gathering.nodes.count
+        if memberCount > run.memberCount { run.deadline = now.advanced(by: timeout) }
+        run.memberCount = memberCount
         let isLate = run.deadline <= now
         run.gathering.noteAbsences(at: now)
         let gathering = run.gathering

@@ -33,9 +33,23 @@ extension ClusterEngine {
     mutating func adaptLease(at now: Instant) {
         guard !calls.isAdaptingLease,
             let length = controllers.lease.nextLength(
-                needed: controllers.health.neededLease, state.settings, at: now)
+                needed: controllers.health.neededLease, isForming: isFormingLargeCluster,
+                state.settings, at: now)
         else { return }
         proposeInternally(.automate(.adaptLease(length)), at: now)
+    }
+
+    private var isFormingLargeCluster: Bool {
+        guard state.slots.assignedCount == 0 || controllers.lease.isRaisedForForming else {
+            return false
+        }
+        if state.awaitsFounders { return settings.forming.founders.count > Self.smallClusterLimit }
+        return controllers.jobs.runningIDs.contains { id in
+            guard let job = state.jobs[id], case .bootstrap(let manifest) = job.kind else {
+                return false
+            }
+            return !job.status.isEnded && manifest.nodes.count > Self.smallClusterLimit
+        }
     }
 
     /// After the lease length was lowered, proposes to forget the former, longer length once all

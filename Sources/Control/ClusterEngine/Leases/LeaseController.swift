@@ -12,20 +12,36 @@ struct LeaseController: Sendable {
     /// changes in the stalls do not each cause a log entry.
     private static let granularity: Int64 = 500
 
+    /// The length while a large cluster forms. It is the one with the longest timeouts.
+    private static let formingLength = Duration.seconds(5)
+
+    /// Whether the length was raised for forming, and has not been lowered since.
+    private(set) var isRaisedForForming = false
     /// Since when the next lower lease length would have outlasted the members' stalls; nil if it
     /// would not. A new leader restarts this timer.
     private var fitsSince: Instant?
 
-    /// - Parameter needed: The length that the members' stalls call for; zero without such stalls.
+    /// - Parameters:
+    ///   - needed: The length that the members' stalls call for; zero without such stalls.
+    ///   - isForming: Whether a large cluster is forming. It has no clients yet, and on shared
+    ///     machines short timeouts would make its nodes accuse each other instead of joining.
     /// - Returns: The length to propose; nil if the present one stays.
     mutating func nextLength(
-        needed: Duration, _ settings: ClusterSettings, at now: Instant
+        needed: Duration, isForming: Bool = false, _ settings: ClusterSettings, at now: Instant
     ) -> Duration? {
         guard let minimum = settings.leaseLength, let present = settings.effectiveLease else {
             return nil
         }
+        let needed = isForming ? max(needed, Self.formingLength) : needed
         let steps = (needed.wholeMilliseconds + Self.granularity - 1) / Self.granularity
         let wanted = min(.milliseconds(steps * Self.granularity), settings.leaseLengthMax)
+        if isForming {
+            isRaisedForForming = true
+        } else if isRaisedForForming {
+            // No stalls have caused that length, so it ends at once.
+            if max(minimum, wanted) < present { return max(minimum, wanted) }
+            isRaisedForForming = false
+        }
         let lower = max(minimum, .milliseconds(present.wholeMilliseconds / 2))
         guard lower < present, wanted <= lower else {
             fitsSince = nil

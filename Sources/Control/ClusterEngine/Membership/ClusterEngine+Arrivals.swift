@@ -42,6 +42,7 @@ extension ClusterEngine {
             // Some members may not read a profile, so the node reports its parts after the join.
             admission.profile = nil
         } else if admission.profile == nil {
+            endMeetings(with: peer.node, .joinerIsEarlierBuild)
             return outbox.reply(.refused(.joinerIsEarlierBuild), as: id, to: peer)
         }
         request(.admission(admission), for: .peer(request: id, peer), at: now)
@@ -81,6 +82,12 @@ extension ClusterEngine {
     ) {
         if case .admitNode(let admission) = change.action {
             controllers.pendingAdmissions.remove(admission.nonce)
+        }
+        // A bootstrap ends when each primary has reported, with a request, that it has its slots.
+        if case .assignSlots(let assignments) = change.action, outcome == .changed,
+            let shard = leaseKey?.shard, assignments.contains(where: { $0.shard == shard })
+        {
+            renewLeaseSoon(at: now)
         }
         guard raft.isLeader, outcome == .changed else { return }
         // The next step begins at once. Gossip would take a second to reach all nodes that it needs.

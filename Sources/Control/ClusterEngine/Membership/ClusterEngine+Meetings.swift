@@ -141,11 +141,11 @@ extension ClusterEngine {
         }
     }
 
-    /// Ends the join attempts with a node that was removed before it completed its join. They would
-    /// otherwise add the node again.
-    mutating func endMeetings(with node: NodeID) {
+    /// Ends the join attempts with a node that is refused, or was removed before it completed its
+    /// join. They would otherwise invite the node again.
+    mutating func endMeetings(with node: NodeID, _ error: ClusterError = .joinRefused(.removed)) {
         for meeting in meetings where meeting.peer?.identity.node == node {
-            endMeeting(meeting.id, .failure(.joinRefused(.removed)))
+            endMeeting(meeting.id, .failure(error))
         }
     }
 

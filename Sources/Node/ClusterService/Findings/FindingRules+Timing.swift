@@ -17,7 +17,9 @@ extension FindingRules {
     /// The finding that the cluster has raised the lease above `lease_ms`. It is derived from the
     /// cluster's settings, because slow nodes may not send their status reports in time.
     var leaseRaised: [Finding] {
-        guard let raised = state.settings.raisedLease, let minimum = state.settings.leaseLength
+        // A large cluster raises the lease while it forms, whatever its machines are like.
+        guard let raised = state.settings.raisedLease, let minimum = state.settings.leaseLength,
+            !state.jobs.contains(where: \.isRunningBootstrap), !state.awaitsFounders
         else { return [] }
         var evidence = """
             the lease is raised from \(minimum.wholeMilliseconds) ms to \
@@ -127,5 +129,11 @@ extension TimingConflict {
                 """
             )
         }
+    }
+}
+
+extension Job {
+    fileprivate var isRunningBootstrap: Bool {
+        if case .bootstrap = kind { !status.isEnded } else { false }
     }
 }
