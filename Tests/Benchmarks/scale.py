@@ -170,16 +170,22 @@ def freeze_zone(cluster, least_seconds):
     zone = cluster.zone_to_lose()
     # The first node is asked for the health, and one that has just thawed knows of no trouble.
     cluster.nodes.sort(key=zone.__contains__)
-    with writers(cluster.nodes, Ledger, TIMEOUT, keys.values(), pause=WRITE_PAUSE) as ledgers:
+    # A client that gets no reply turns to the next server, which must not be frozen too.
+    pairs = itertools.zip_longest(zone, cluster.nodes[:-len(zone)])
+    servers = [node for pair in pairs for node in pair if node]
+    with writers(servers, Ledger, TIMEOUT, keys.values(), pause=WRITE_PAUSE) as ledgers:
         time.sleep(2)
+        report(f"scale: {len(ledgers)} clients write; {len(zone)} nodes are frozen now")
         start = time.time()
         with paused_together(zone):
             counts = [ledger.count for ledger in ledgers]
             times = wait_until(first_writes, "all shards take writes", 90, interval=0.5)
+            report(f"scale: all shards take writes after {max(times) - start:.1f} s")
             time.sleep(max(0, start + least_seconds - time.time()))
         thaw = time.monotonic()
         cluster.await_health(TIMEOUT)
         recovery = time.monotonic() - thaw
+        report(f"scale: healthy {recovery:.1f} s after the thaw")
         for ledger in ledgers:
             ledger.await_writes(1, TIMEOUT)
     audits = [ledger.audit(cluster) for ledger in ledgers]
