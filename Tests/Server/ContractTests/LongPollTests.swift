@@ -123,8 +123,16 @@ import Testing
         path: String
     ) async throws {
         try await RunningAPI.run { api in
-            let prepared = try #require(api.router.endpoint(.get, path: path).endpoint.prepared)
-            let body = try #require(prepared()?.body)
+            let endpoint = api.router.endpoint(.get, path: path).endpoint
+            let prepared = try #require(endpoint.prepared)
+            #expect(prepared() == nil)
+            let id = try #require(RequestID("first"))
+            let answer = endpoint.work(HTTPRequest(method: .get, path: path, requestID: id))
+            guard case .later(let render) = answer else {
+                Issue.record("the server's thread has rendered the reply")
+                return
+            }
+            let body = try #require(await render().body)
             api.cluster.publish { $0.with { $0.quorumDeadline = nil } }
             #expect(prepared()?.body === body)
             for target in [path, path + "?consistency=local"] {
