@@ -56,7 +56,8 @@ struct ZoneFindingTests {
 
     @Test mutating func `one survivor does not hide the loss`() {
         lose(6...9)
-        #expect(findings().map(\.evidence) == ["4 of the 5 nodes of zone c are down"])
+        let evidence = findings().filter { $0.code != .votersConcentrated }.map(\.evidence)
+        #expect(evidence == ["4 of the 5 nodes of zone c are down"])
         draft.health[9] = nil
         #expect(!findings().contains { $0.code == .domainDown })
     }

@@ -90,7 +90,8 @@ extension Planner {
         // The shards with the fewest copies get the spares.
         var lacking = layout.serving.filter { expectedCopyCount(of: layout.groups[$0]) < copyCount }
         for count in 0..<copyCount where !lacking.isEmpty {
-            for index in lacking where expectedCopyCount(of: layout.groups[index]) == count {
+            for index in byBenefit(lacking)
+            where expectedCopyCount(of: layout.groups[index]) == count {
                 repair(index)
             }
             lacking.removeAll { expectedCopyCount(of: layout.groups[$0]) >= copyCount }

@@ -41,6 +41,17 @@ extension Planner {
             """)
     }
 
+    /// The order in which these groups get spares. A lost zone leaves more shards short than there
+    /// are spares, so those go first to which a spare can give another failure domain.
+    func byBenefit(_ indices: [Int]) -> [Int] {
+        guard layout.hasZoneOutage else { return indices }
+        let domains = Set(layout.spares.lazy.filter(\.isUsable).map(\.domain))
+        func gainsDomain(_ index: Int) -> Bool {
+            !domains.isSubset(of: layout.groups[index].staying.map(\.domain))
+        }
+        return indices.filter(gainsDomain) + indices.filter { !gainsDomain($0) }
+    }
+
     /// Whether so many nodes are down that the planner takes no step. New copies would then only
     /// burden the remaining nodes.
     ///

@@ -39,6 +39,8 @@ import Testing
         cluster.wait(seconds: 1)
         cluster.run()
         #expect(cluster.history == ["add 6"] && cluster.state.nodes.count == 8)
+        // The other shard that lacks a copy has its primary in the zone of the spare.
+        #expect(cluster.shard(of: 6).primary == PlannedCluster.id(2))
         #expect(Set(cluster.blockers) == [.zoneDown, .needsNodes])
     }
 
