@@ -107,11 +107,11 @@ package final class RoutingSnapshot: Sendable {
             self.absent = absent
         }
 
-        /// The route to another node; nil if the slot is unassigned or this node's own.
-        func route(_ slot: HashSlot) -> Route? {
-            guard let shard = slots.owner(of: slot) else { return nil }
+        /// The route by the slot's owner alone.
+        func route(_ slot: HashSlot) -> Route {
+            guard let shard = slots.owner(of: slot) else { return .unassigned }
             guard let id = shards[shard]?.primary else { return .primaryGone }
-            if id == selfID { return nil }
+            if id == selfID { return .here }
             guard let primary = nodes[id], !absent.contains(id), primary.address != .none,
                 primary.address.respPort != address.respPort || primary.address.host != address.host
             else { return .primaryGone }
@@ -219,7 +219,11 @@ package final class RoutingSnapshot: Sendable {
         if isOwnedHere(slot) { return .here }
         if isPaused(slot) { return .paused }
         if local.open.contains(slot) { return .open }
-        return laterOwners?.route(slot) ?? owners.route(slot) ?? .unassigned
+        // A later state may only take slots from this node, or name another owner.
+        if let later = laterOwners?.route(slot), later != .here, later != .unassigned {
+            return later
+        }
+        return owners.route(slot)
     }
 
     /// Whether a node whose lease runs until `deadline` may serve what it owns.
