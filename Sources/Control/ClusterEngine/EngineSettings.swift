@@ -80,7 +80,7 @@ package struct EngineSettings: Sendable {
     package var snapshotTail: UInt64 = 1_024
 
     /// How long the leader tries to complete a job, counted from when it starts to work on the job,
-    /// or from the last node that has joined. Default 60 s.
+    /// or from its last progress. Default 60 s.
     package var jobTimeout: Duration = .seconds(60)
 
     /// The most nodes that one job joins to the cluster at a time. Default 256: as many

@@ -148,6 +148,23 @@ import WireCodec
         #expect(gathering.beginMeetings(limit: 256, at: later).count == nextWave)
     }
 
+    @Test func `the next replicas wait until half of a wave is in sync`() {
+        var settings = EngineSettings.brisk
+        settings.concurrentJoinLimit = 2
+        // Its nodes have no data path, so no replica ever gets in sync.
+        let cluster = VirtualCluster(nodes: 12, seed: 11, settings: settings)
+        cluster.run(for: .milliseconds(200))
+        let targets = cluster.nodes.map(\.address).map {
+            JoinTarget(host: $0.host, respPort: $0.respPort, busPort: $0.busPort)
+        }
+        let manifest = BootstrapManifest(nodes: targets, replicasPerShard: 2)
+        let job = Job(
+            id: JobID(high: 1, low: 1), kind: .bootstrap(manifest), createdAt: 0, createdBy: "test")
+        _ = cluster.answer(0, .propose(.createJob(job)))
+        cluster.run(for: .seconds(10))
+        #expect(cluster.state(0)?.shards.map(\.replicas.count).reduce(0, +) == 4)
+    }
+
     @Test func `a joiner whose contact is slow asks it a few times a second`() {
         let cluster = VirtualCluster.bootstrapped(3, seed: 9)
         let joiner = cluster.addNode()

@@ -34,10 +34,11 @@ struct JobController: Sendable {
 
     private struct Run: Identifiable, Sendable {
         let id: JobID
-        /// It counts from the last node that has joined, so a slow job fails only if it is stuck.
+        /// It counts from the last progress, so a slow job fails only if it is stuck.
         var deadline: Instant
         var gathering: NodeGathering
-        var memberCount: Int
+        /// The number of nodes that have joined, plus those that have become replicas.
+        var progress: Int
         var joining = Progress<Job.Phase>()
         var awaited = Progress<NodeID>()
     }
@@ -111,7 +112,7 @@ struct JobController: Sendable {
         let gathering = NodeGathering(targets, own: own)
         runs[job.id] = Run(
             id: job.id, deadline: now.advanced(by: timeout), gathering: gathering,
-            memberCount: gathering.nodes.count)
+            progress: gathering.nodes.count)
         return gathering.nodes
     }
 
@@ -119,9 +120,12 @@ struct JobController: Sendable {
     mutating func nextSteps(for job: Job, in view: View, at now: Instant) -> [JobStep] {
         guard var run = runs[job.id] else { preconditionFailure("job \(job.id) is not taken up") }
         defer { runs[job.id] = run }
-        let memberCount = run.gathering.nodes.count
-        if memberCount > run.memberCount { run.deadline = now.advanced(by: timeout) }
-        run.memberCount = memberCount
+        let members = run.gathering.nodes
+        let progress = members.count + members.count { view.state.role(of: $0) == .replica }
+        if progress > run.progress {
+            run.progress = progress
+            run.deadline = now.advanced(by: timeout)
+        }
         let isLate = run.deadline <= now
         run.gathering.noteAbsences(at: now)
         let gathering = run.gathering
@@ -147,7 +151,7 @@ struct JobController: Sendable {
             if let late = placed.first(where: { state.arrivals[$0] != nil }) {
                 return wait(for: late, in: state, isLate: isLate)
             }
-            if let steps = slotSteps(of: manifest, for: nodes, in: state, isLate: isLate) {
+            if let steps = slotSteps(of: manifest, for: gathering, in: state, isLate: isLate) {
                 return steps
             }
             lagging = lagging ?? placed.first { state.isReplicaBehind($0) }
@@ -178,7 +182,8 @@ struct JobController: Sendable {
     /// The next steps towards assigning the manifest's slots; nil when every slot has an owner,
     /// even if that is another node than the manifest says.
     private func slotSteps(
-        of manifest: BootstrapManifest, for nodes: [NodeID], in state: ClusterState, isLate: Bool
+        of manifest: BootstrapManifest, for gathering: NodeGathering, in state: ClusterState,
+        isLate: Bool
     ) -> [JobStep]? {
         if let error = manifest.refusal(in: state) { return [.end(.failed(error))] }
         let wanted = manifest.slots.reduce(0) { $0 + $1.count }
@@ -186,7 +191,7 @@ struct JobController: Sendable {
         if let run = state.slots.runs.first {
             return [.end(.failed(.slotBusy(run.range.start, owner: run.shard)))]
         }
-        let members = nodes.compactMap { state.nodes[$0] }
+        let members = gathering.nodes.compactMap { state.nodes[$0] }
         let groups = manifest.placement(zones: members.map(\.zone), hosts: members.map(\.host))
             .map { $0.map { members[$0] } }
         if let error = state.refusal(ofPrimaries: groups.map { $0[0] }) {
@@ -194,7 +199,10 @@ struct JobController: Sendable {
         }
         if let entry = manifest.durabilityEntry(in: state) { return [.specify(entry)] }
         let shards = groups.map { $0[0].shard }
-        if manifest.replicasPerShard > 0, let steps = replicaSteps(for: groups, in: state) {
+        let waveSize = isLate ? .max : 2 * gathering.window
+        if manifest.replicasPerShard > 0,
+            let steps = replicaSteps(for: groups, waveSize: waveSize, in: state)
+        {
             return steps
         }
         if manifest.writesSpec,
@@ -215,10 +223,20 @@ struct JobController: Sendable {
 
     /// The steps that make the nodes of each group replicas of its first node; nil when that is
     /// done.
-    private func replicaSteps(for groups: [[ClusterNode]], in state: ClusterState) -> [JobStep]? {
+    ///
+    /// - Parameter waveSize: About how many replicas may copy at a time. Even an empty copy takes
+    ///   processor time, and all at once would starve the leader of a shared machine. The next wave
+    ///   begins when half of the last one is in sync.
+    private func replicaSteps(for groups: [[ClusterNode]], waveSize: Int, in state: ClusterState)
+        -> [JobStep]?
+    {
+        let incomplete = groups.filter { group in group.contains { $0.shard != group[0].shard } }
+        guard !incomplete.isEmpty else { return nil }
+        let copyCount = groups.joined().count { state.isReplicaBehind($0.id) }
+        guard copyCount <= waveSize / 2 else { return [.setPhase(.attachingReplicas)] }
         var steps: [JobStep] = []
         var trial = state
-        for group in groups {
+        for group in incomplete where copyCount + steps.count < waveSize {
             let shard = group[0].shard
             for node in group where node.shard != shard {
                 // Try the command on a copy of the state first, because the engine is not notified
@@ -230,7 +248,7 @@ struct JobController: Sendable {
                 steps.append(.replicate(node.id, shard))
             }
         }
-        return steps.isEmpty ? nil : [.setPhase(.attachingReplicas)] + steps
+        return [.setPhase(.attachingReplicas)] + steps
     }
 
     /// The job ends when every node has applied the changes, every primary has a lease, and the

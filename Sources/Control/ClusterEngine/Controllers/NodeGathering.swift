@@ -21,7 +21,7 @@ struct NodeGathering: Sendable {
     private var targets: [Target]
     /// How many meetings may be in progress. Each quick join adds one, and each slow one takes one
     /// away. So the waves double on separate machines, but do not starve a shared one.
-    private var window = 2 * NodeGathering.windowMin
+    private(set) var window = 2 * NodeGathering.windowMin
 
     private static let windowMin = 16
     /// A join is a dozen messages and flushes. If it takes longer than this, they wait in queues.
