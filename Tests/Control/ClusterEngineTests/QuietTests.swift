@@ -104,9 +104,9 @@ import WireCodec
         isolate([3])
         cluster.run(for: .seconds(3))
         try sight { $0.timeline = 5 }
-        #expect(cluster.nodes[3].engine?.leader == nil)
+        #expect(cluster.nodes[3].engine?.guide.hint == nil)
         try sight()
-        #expect(cluster.nodes[3].engine?.leader != nil)
+        #expect(cluster.nodes[3].engine?.guide.hint != nil)
     }
 
     @Test func `an older sighting does not return contact to a replica that lacks entries`() throws
@@ -116,7 +116,7 @@ import WireCodec
         let known = try #require(cluster.raft(3)?.commitIndex.rawValue)
         try sight { $0.committed = known + 1 }
         try sight { $0.committed = known }
-        #expect(cluster.nodes[3].engine?.leader != nil)
+        #expect(cluster.nodes[3].engine?.guide.hint != nil)
         #expect(!hasContact(3))
     }
 
