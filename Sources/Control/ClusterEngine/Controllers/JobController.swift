@@ -193,7 +193,7 @@ struct JobController: Sendable {
         }
         let members = gathering.nodes.compactMap { state.nodes[$0] }
         let groups = manifest.placement(zones: members.map(\.zone), hosts: members.map(\.host))
-            .map { $0.map { members[$0] } }
+            .map { state.primaryFirst($0.map { members[$0] }) }
         if let error = state.refusal(ofPrimaries: groups.map { $0[0] }) {
             return [.end(.failed(error))]
         }
@@ -314,6 +314,13 @@ extension ClusterState {
                     replica; reset it with CLUSTER RESET
                     """)
         }
+    }
+
+    /// The members that a bootstrap wants in one shard. If that shard has failed over while it
+    /// waited for its slots, its present primary comes first.
+    fileprivate func primaryFirst(_ group: [ClusterNode]) -> [ClusterNode] {
+        let primary = shards[group[0].shard]?.primary
+        return group.filter { $0.id == primary } + group.filter { $0.id != primary }
     }
 
     fileprivate func isReplicaBehind(_ id: NodeID) -> Bool {

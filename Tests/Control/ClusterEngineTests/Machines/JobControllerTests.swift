@@ -106,6 +106,21 @@ struct JobControllerTests {
                 == [.setPhase(.assigningSlots), .assign(assignments)])
     }
 
+    @Test func `a bootstrap goes on if a shard has another primary than it had chosen`() throws {
+        var controller = JobController(settings: EngineSettings())
+        let here = JoinTarget(host: "a", respPort: 1, busPort: 3)
+        let job = job(.bootstrap(BootstrapManifest(nodes: [here, target], replicasPerShard: 1)))
+        _ = controller.takeUp(job, own: own, at: start)
+        controller.meetingEnded(of: job.id, target: 1, .success(joined))
+        var state = state
+        let shard = try #require(state.nodes[joined]?.shard)
+        _ = state.apply(.arriveNode(joined, nonce: 1), at: 3)
+        _ = state.apply(.replicate(own.node, shard, expecting: nil), at: 4)
+        let view = JobController.View(state: state, refusals: [:], lagging: nil)
+        let assignment = SlotAssignment(shard: shard, slots: .all)
+        #expect(controller.nextSteps(for: job, in: view, at: start).last == .assign([assignment]))
+    }
+
     @Test(arguments: [true, false])
     func `a bootstrap waits for a cluster of its own nodes, but not for another one`(isOwn: Bool) {
         let targets = ["a", "b", "c"].map { JoinTarget(host: $0, respPort: 1, busPort: 3) }
