@@ -35,7 +35,13 @@ struct AddressBook: Sendable {
         for member in former { listed[member] = nil }
         for node in changes.compactMap(\.new) { listed[RaftID(node.raftID)] = node.id }
         for member in former where listed[member] == nil { newestBoots[member] = nil }
-        movedTo = [:]
+        // Other moves stay known, because they may be the only way to reach these members.
+        for change in changes {
+            guard let old = change.old else { continue }
+            if change.new?.address != old.address || change.new?.raftID != old.raftID {
+                movedTo[RaftID(old.raftID)] = nil
+            }
+        }
         return changes
     }
 
