@@ -37,7 +37,7 @@ FSYNC_MS = 20
 # Without any write the links would rest, and their heartbeats would count as the cost of requests.
 IDLE_WRITES = 4
 # Latency probes end 5 s after the last request, and links rest a second after the last write.
-SETTLE_SECONDS = 15
+REST_SECONDS = 15
 IDLE_SECONDS = 20
 # The limits for a second, for a node outside the Raft group or a learner. `other` has the periodic
 # tasks and the threads of the logs. Each I/O thread has its own limit.
@@ -138,7 +138,7 @@ def wake_ups(node: Node) -> collections.Counter[tuple[str, str]]:
 
 def measure_idle(_: argparse.Namespace, table: Table) -> None:
     with Cluster(4, 2, has_spec=True) as cluster:
-        time.sleep(SETTLE_SECONDS)
+        time.sleep(REST_SECONDS)
         members = {member["address"]: member for member in cluster.list("/v1/nodes", "nodes")}
         nodes = [node for node in cluster.nodes if members[node.address]["raft_role"] != "voter"]
         before = [wake_ups(node) for node in nodes]

@@ -357,7 +357,7 @@ package struct ClusterEngine: Sendable {
         clock.restart(at: now)
         runControllers(at: now)
         watchLeader(at: now)
-        let isBusy = isBusy(at: now) && !isPatient
+        let isBusy = isBusy(at: now) && !repeatsSlowly
         scheduleNextRun(isBusy: isBusy, at: now)
         refreshView(isForced: isUrged || isBusy || raft.isLeader, at: now)
     }

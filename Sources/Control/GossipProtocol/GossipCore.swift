@@ -154,7 +154,7 @@ public struct GossipCore: Sendable {
     /// be waiting unread in the socket.
     public mutating func tick(at now: Instant) { tick(at: now, wallClock: nil) }
 
-    /// Does whatever is due, and lets the members of a large, calm cluster probe in rounds.
+    /// Does whatever is due, and lets the members of a large, quiet cluster probe in rounds.
     ///
     /// - Parameter wallClock: Milliseconds since 1970. A wrong clock only delays a detection a
     /// little.

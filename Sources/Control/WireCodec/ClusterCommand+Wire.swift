@@ -228,7 +228,7 @@ extension NodeAdmission: WireCodable {
 extension NodeProfile: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(boot)
-        writer.value(place)
+        writer.value(self.place)
         writer.text(zone)
         writer.text(hostLabel)
         writer.value(clientAddress)

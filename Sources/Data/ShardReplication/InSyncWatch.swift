@@ -186,7 +186,7 @@ package struct InSyncWatch: Sendable {
     // MARK: The links
 
     /// Whether the log has the right set, and all its members had a link at the last update.
-    package var isSettled: Bool {
+    package var needsNoTicks: Bool {
         target == committed && awaited == committed && request == nil && !isInDoubt
             && candidates.isEmpty && absent.isEmpty
     }

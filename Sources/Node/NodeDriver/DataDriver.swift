@@ -219,7 +219,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Whether nothing but the links would need the ticks that a rest leaves out.
     private var mayRest: Bool {
-        member.isSettled && waiters.isEmpty && !mover.isBusy && !keyMover.isBusy
+        member.needsNoTicks && waiters.isEmpty && !mover.isBusy && !keyMover.isBusy
             && store.disk?.admission.refusesWrites != true
     }
 

@@ -277,7 +277,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     }
 
     /// Whether this primary has nothing to propose for as long as its replicas keep up.
-    var isSettled: Bool { inSync.isSettled && !hasUnlistedReplicas && !confirmation.isPending }
+    var needsNoTicks: Bool {
+        inSync.needsNoTicks && !hasUnlistedReplicas && !confirmation.isPending
+    }
 
     // MARK: Progress of a replica
 

@@ -147,16 +147,16 @@ import WireCodec
         #expect((9...15).contains(deadlines.count))
     }
 
-    @Test func `only idle streams to strangers are closed`() {
+    @Test func `only idle streams to outsiders are closed`() {
         let partner = cluster.nodes[0].address
-        let stranger = cluster.nodes[1].address
+        let outsider = cluster.nodes[1].address
         let busy = cluster.nodes[2].address
         var streams = IdleStreams()
         streams.setPartners([partner], of: IdleStreams.Version(applied: LogIndex(1), leader: nil))
-        for address in [partner, stranger, busy] { streams.used(address) }
+        for address in [partner, outsider, busy] { streams.used(address) }
         #expect(streams.sweep(at: cluster.now).isEmpty)
         streams.used(busy)
-        #expect(streams.sweep(at: cluster.now) == [stranger])
+        #expect(streams.sweep(at: cluster.now) == [outsider])
         #expect(streams.sweep(at: cluster.now) == [busy])
         streams.setPartners([], of: IdleStreams.Version(applied: LogIndex(2), leader: nil))
         #expect(streams.sweep(at: cluster.now) == [partner])

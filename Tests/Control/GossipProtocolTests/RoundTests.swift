@@ -2,7 +2,7 @@ import EmberCluster
 import GossipProtocol
 import Testing
 
-/// The members of a large, calm cluster coordinate their probes by the wall clock.
+/// The members of a large, quiet cluster coordinate their probes by the wall clock.
 struct RoundTests {
     private var cores: [GossipCore]
     private var now = Instant.zero

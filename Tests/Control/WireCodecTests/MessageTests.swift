@@ -21,7 +21,7 @@ struct MessageTests {
         let open = [
             "bus reply settled", "cluster node", "bus request preview", "question 7",
             "bus request formation", "bus reply formation", "bus reply report", "answer 0",
-            "answer 7",
+            "answer 7", "bus request join",
         ]
         for specimen in specimens(seed: seed) {
             let isOpen = open.contains(specimen.name)

@@ -95,8 +95,8 @@ import WireSpecimens
 
     @Test func `fields at the end of a record are skipped`() throws {
         let raise = ClusterCommand.raiseLevel(.seventh, seen: 1)
-        var bytes = raise.wireBytes + [1, 2, 3]
-        bytes[1] += 3
+        var bytes = raise.wireBytes + [99, 1, 0, 0, 0, 7]
+        bytes[1] += 6
         #expect(try ClusterCommand(wireBytes: bytes) == raise)
     }
 

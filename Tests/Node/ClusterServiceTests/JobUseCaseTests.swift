@@ -72,11 +72,11 @@ import Testing
                     BootstrapManifest(nodes: nodes), createdBy: "test", idempotencyKey: nil)
             }
         }
-        await expectRefusal([], "must list 1 to 1000 nodes")
-        let tooMany = (1...1_001).map {
+        await expectRefusal([], "must list 1 to 2000 nodes")
+        let tooMany = (1...2_001).map {
             JoinTarget(host: "h", respPort: UInt16($0), busPort: UInt16($0))
         }
-        await expectRefusal(tooMany, "must list 1 to 1000 nodes")
+        await expectRefusal(tooMany, "must list 1 to 2000 nodes")
         await expectRefusal([target(1), target(2), target(1)], "the same node is listed twice")
         let sameRedisPort = JoinTarget(host: "10.0.0.1", respPort: 7_000, busPort: 17_001)
         await expectRefusal([target(1), sameRedisPort], "the same node is listed twice")

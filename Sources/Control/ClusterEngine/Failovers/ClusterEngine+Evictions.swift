@@ -80,7 +80,7 @@ extension ClusterEngine {
         }
     }
 
-    /// A lost zone can begin a review in most shards. So the reviews of a round share the ranking of
+    /// A lost zone can begin a review in most shards. So a round's reviews share the ranking of
     /// the nodes, and the ping of each observer.
     private mutating func beginRound(of reviews: [EvictionReview], at now: Instant) {
         let candidates = rankedObservers

@@ -159,7 +159,7 @@ extension ClusterEngine {
             raft.configuration.isVoter(local.raftID)
             || isSparing && leaseKey == nil && calls.isEmpty
         var interval = isSlow ? settings.searchInterval : settings.searchInterval / 3
-        if isPatient { interval = settings.searchInterval * 3 }
+        if repeatsSlowly { interval = settings.searchInterval * 3 }
         guard guide.isSearchDue(every: interval, at: now) else { return }
         let members = knownMembers()
         let limit = isSparing ? Self.searchLimit : .max

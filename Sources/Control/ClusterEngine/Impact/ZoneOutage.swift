@@ -57,10 +57,10 @@ package struct ZoneOutage: Sendable {
         returned = zip(tally.recovered, ended).filter { $1.contains(worst.time) }.map(\.0)
         if isMost(down.count) {
             phase = .down
-        } else if let calm = returned.map(view.timeSinceReturn).min(),
-            calm < wait + Self.memory
+        } else if let sinceReturn = returned.map(view.timeSinceReturn).min(),
+            sinceReturn < wait + Self.memory
         {
-            phase = calm < wait ? .returning : .over
+            phase = sinceReturn < wait ? .returning : .over
         } else {
             return nil
         }

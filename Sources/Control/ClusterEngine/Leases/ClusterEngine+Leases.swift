@@ -90,7 +90,7 @@ extension ClusterEngine {
             return holder.release()
         }
         guard !dataPath.isLoading, !local.awaitsReadmission, !isFenced, !participant.isPaused,
-            holder.isRequestDue(for: key, backingOff: isPatient, at: now),
+            holder.isRequestDue(for: key, backingOff: repeatsSlowly, at: now),
             let leader, let shard = state.shards[key.shard]
         else { return }
         // If clients are waiting for this node's slow disk, let the lease expire, because a replica

@@ -90,7 +90,7 @@ extension ClusterEngine {
             renewLeaseSoon(at: now)
         }
         guard raft.isLeader, outcome == .changed else { return }
-        // The next step begins at once. Gossip would take a second to reach all nodes that it needs.
+        // The next step begins at once. Gossip would take a second to reach the nodes for it.
         switch change.action {
         case .seal, .unseal: clock.wake(at: now)
         case .admitNode(let admission): noteMixedHosts(admission)

@@ -283,7 +283,7 @@ extension ClusterEngine {
     /// Whether this node repeats its requests slowly, because it is joining, or is one of many
     /// without slots. Hundreds of such nodes wait for one leader while a cluster forms. If they
     /// hurried, a leader that is late would get ever more requests, and never catch up.
-    var isPatient: Bool {
+    var repeatsSlowly: Bool {
         if state.seal != nil { return calls.isEmpty }
         if raft.lastIndex == .zero { return !local.identity.isFounder && !local.awaitsReadmission }
         guard isObserver, state.nodes.count > Self.smallClusterLimit, !participant.isPaused,

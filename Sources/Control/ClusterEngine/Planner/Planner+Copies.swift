@@ -205,7 +205,7 @@ extension Planner {
             }
             if let donor { dissolve(donor, for: .copies, because: reason) }
         }
-        guard let spare = bestSpare(for: group, rivals: layout.groups.lackingMemberCounts) else {
+        guard let spare = bestSpare(for: group, demand: layout.groups.lackingMemberCounts) else {
             return
         }
         // Do not replace a defective replica by a spare with a recent defect while the shard has

@@ -29,9 +29,9 @@ extension Planner {
     ///
     /// - Parameters:
     ///   - group: Nil for the primary of a new shard.
-    ///   - rivals: For each failure domain, its staying members in the groups that need spares.
+    ///   - demand: For each failure domain, its staying members in the groups that need spares.
     func bestSpare(
-        for group: Layout.Group?, rivals: [Int]? = nil, except excluded: Set<NodeID> = []
+        for group: Layout.Group?, demand: [Int]? = nil, except excluded: Set<NodeID> = []
     ) -> Int? {
         let spares = layout.spares
         var sites = group?.staying.map(\.site) ?? []
@@ -67,13 +67,13 @@ extension Planner {
         choice.prefer { !spares[$0].isTouched }
         // Take from the domain that has the most spares and the most members in the groups that
         // need spares, so that the last group can still get one from a domain that it lacks.
-        var supply = rivals ?? [Int](repeating: 0, count: layout.nameCount)
+        var supply = demand ?? [Int](repeating: 0, count: layout.nameCount)
         for spare in spares where spare.isUsable { supply[spare.domain] += 1 }
         choice.minimize { -supply[spares[$0].domain] }
         return choice.best
     }
 
-    /// Whether ``bestSpare(for:rivals:except:)`` would find one.
+    /// Whether ``bestSpare(for:demand:except:)`` would find one.
     func hasSpare(for group: Layout.Group) -> Bool {
         layout.spares.contains { $0.isUsable && canJoin($0, group) }
     }

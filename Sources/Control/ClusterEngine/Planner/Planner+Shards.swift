@@ -108,8 +108,8 @@ extension Planner {
         }
         for count in 1..<copyCount {
             for index in forming where layout.groups[index].stayingCount == count {
-                let rivals = memberCounts(ofPartial: forming)
-                guard let spare = bestSpare(for: layout.groups[index], rivals: rivals) else {
+                let demand = memberCounts(ofPartial: forming)
+                guard let spare = bestSpare(for: layout.groups[index], demand: demand) else {
                     break
                 }
                 add(spare: spare, to: index, for: .shards, because: reason)
