@@ -43,6 +43,25 @@ import WireCodec
         #expect(count("adapt_lease", in: VirtualCluster.bootstrapped(5, seed: 10)) == 0)
     }
 
+    @Test func `the stalls of a large cluster count only once it has slots`() throws {
+        func asksForLongerLease(_ cluster: VirtualCluster) throws -> Bool {
+            var engine = try #require(cluster.nodes[0].engine)
+            for number in 1...3 {
+                let due = cluster.now.advanced(by: .seconds(20 * number))
+                engine.holder.delays.history.expectTurn(by: due)
+                engine.noteStall(at: due.advanced(by: .seconds(4)))
+            }
+            return engine.holder.delays.neededLease(isStarved: false) != nil
+        }
+        let cluster = VirtualCluster.bootstrapped(33, seed: 10)
+        #expect(try asksForLongerLease(cluster))
+        let forming = VirtualCluster(nodes: 33, seed: 10)
+        forming.run(for: .milliseconds(200))
+        for index in 1..<33 { _ = forming.meet(0, index) }
+        #expect(forming.state(0)?.nodes.count == 33)
+        #expect(try !asksForLongerLease(forming))
+    }
+
     @Test func `the lease stays long after forming if the machines stall`() {
         var settings = ClusterSettings()
         settings.leaseLength = .milliseconds(1_500)

@@ -61,7 +61,11 @@ extension ClusterEngine {
         guard let length = holder.delays.history.ran(at: now) else { return }
         // Ignore stalls while the node starts, because it is busy with its disk then, and while it
         // is alone, because no failover can happen.
-        if recovery.isComplete, !dataPath.isLoading, state.nodes.count > 1 {
+        //
+        // Forming a large cluster is a burst of work that says nothing about its machines. It has a
+        // long lease of its own, which must not outlast it.
+        let isForming = state.nodes.count > Self.smallClusterLimit && state.slots.assignedCount == 0
+        if recovery.isComplete, !dataPath.isLoading, state.nodes.count > 1, !isForming {
             holder.delays.stalled(for: length, at: now)
         }
         raft.stalled(for: length, at: now)

@@ -133,7 +133,7 @@ extension TimingConflict {
 }
 
 extension Job {
-    fileprivate var isRunningBootstrap: Bool {
+    var isRunningBootstrap: Bool {
         if case .bootstrap = kind { !status.isEnded } else { false }
     }
 }

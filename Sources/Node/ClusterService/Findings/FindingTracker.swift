@@ -25,7 +25,10 @@ package struct FindingTracker: Sendable {
     /// - Parameter former: The result of the call before.
     package func track(after former: NodeReport?) async -> NodeReport? {
         let published = service.published
-        if published.findings.isNew(published.content.generation) || published.plans.awaitsMember {
+        // A bootstrap changes the view all the time, and leaves none of its findings behind.
+        if !service.view.state.jobs.contains(where: \.isRunningBootstrap),
+            published.findings.isNew(published.content.generation) || published.plans.awaitsMember
+        {
             await withTaskExecutorPreference(executor) {
                 let rules = rules(for: service.view.lastKnown)
                 published.findings.date(rules.all, hasReports: false, at: rules.wallTime)

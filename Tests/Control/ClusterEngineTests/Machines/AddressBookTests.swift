@@ -37,6 +37,22 @@ struct AddressBookTests {
         book.checkInvariants(against: nodes)
     }
 
+    @Test func `a move is kept until the log has another address for that member`() {
+        var book = AddressBook()
+        var nodes = nodes
+        book.list(nodes)
+        _ = book.follow(peer(boot: 2, at: elsewhere), listedAs: nodes[0], rumored: 2)
+        var node = nodes[0]
+        node.zone = "east"
+        nodes[id] = node
+        book.list(nodes)
+        #expect(book.address(of: RaftID(5), in: nodes) == elsewhere)
+        node.address = NodeAddress(host: "c", respPort: 1, httpPort: 2, busPort: 3)
+        nodes[id] = node
+        book.list(nodes)
+        #expect(book.address(of: RaftID(5), in: nodes) == node.address)
+    }
+
     @Test func `before any entry is applied, members are where the disk says`() {
         var book = AddressBook()
         book.learn(nodes, applied: OrderedTable(), own: NodeID(high: 9, middle: 9, low: 9))
