@@ -31,7 +31,8 @@ import Testing
                 published[node] = PublishedState(view: view)
                 published[node]?.keepEvents { 0 }
             }
-            cluster.run(for: .seconds(1))
+            // A quiet node publishes a view only about once a second.
+            cluster.run(for: .seconds(2))
         }
 
         func journal(_ node: Int) -> EventJournal { published[node]!.events }

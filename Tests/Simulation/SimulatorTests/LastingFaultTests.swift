@@ -43,7 +43,7 @@ import WireCodec
             scenario.plan(seed: $0).schedule.text.contains(fault)
         }
         // Only some seeds draw a shard that refuses writes without a replica.
-        let isBroken = seeds.prefix(6).contains { seed in
+        let isBroken = seeds.contains { seed in
             var plan = scenario.plan(seed: seed)
             plan.schedule.add(Fault(at: pausedAt * Self.second, .request(.pause, 600_000)))
             let world = World(plan: plan, seed: seed)
