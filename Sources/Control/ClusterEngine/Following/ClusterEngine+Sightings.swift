@@ -53,7 +53,7 @@ extension ClusterEngine {
         let heard = raft.isLeader ? raft.status.quorumContact : raft.lastHeardLeader
         guard let leader = raft.leader, let heard, !isForcedSoleVoter else { return nil }
         var hint = LeaderGuide.Hint(leader: leader, term: raft.term, confirmedAt: min(heard, now))
-        // A member that is catching up must not vouch for a node that lacks the same entries.
+        // A member that is catching up must not confirm the leader to a node that lags too.
         hint.committed = raft.isLeader ? applied : max(applied, guide.contact.heardCommit)
         return hint
     }
