@@ -61,7 +61,7 @@ extension RealProcesses {
                     "ember_backups", "ember_backup_last_success_timestamp_seconds",
                     "ember_backup_due_timestamp_seconds",
                     "ember_unresolved_flush_timestamp_seconds", "ember_archive_damaged",
-                    "ember_archive_maintenance_failing",
+                    "ember_archive_maintenance_failing", "ember_zone_down",
                     "ember_archive_window_end_timestamp_seconds",
                 ]
                 let missing = asked.subtracting(exempt).filter {
