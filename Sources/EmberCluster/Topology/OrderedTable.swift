@@ -55,7 +55,7 @@ where Element.ID: Comparable & Sendable {
     public mutating func update<Result>(
         _ id: Element.ID, _ body: (inout Element) throws -> Result
     ) rethrows -> Result? {
-        guard let (page, offset) = place(of: id) else { return nil }
+        guard let (page, offset) = location(of: id) else { return nil }
         return try update(at: offset, inPage: page, body)
     }
 
@@ -87,7 +87,7 @@ where Element.ID: Comparable & Sendable {
     }
 
     private func element(withID id: Element.ID) -> Element? {
-        guard let (page, offset) = place(of: id) else { return nil }
+        guard let (page, offset) = location(of: id) else { return nil }
         return pages[page].elements[offset]
     }
 
@@ -95,19 +95,19 @@ where Element.ID: Comparable & Sendable {
         if let element {
             precondition(element.id == id, "value \(element.id) set under id \(id)")
             store(element)
-        } else if let (page, offset) = place(of: id) {
+        } else if let (page, offset) = location(of: id) {
             remove(at: offset, inPage: page)
         }
     }
 
-    private func place(of id: Element.ID) -> (page: Int, offset: Int)? {
+    private func location(of id: Element.ID) -> (page: Int, offset: Int)? {
         guard let (page, offset) = lowerBound(of: id), pages[page].elements[offset].id == id else {
             return nil
         }
         return (page, offset)
     }
 
-    /// The place of the first element with this id or a higher one.
+    /// The location of the first element with this id or a higher one.
     private func lowerBound(of id: Element.ID) -> (page: Int, offset: Int)? {
         let page = pages.partitioningIndex { $0.lastID >= id }
         guard page < pages.count else { return nil }
