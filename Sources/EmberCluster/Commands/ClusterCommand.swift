@@ -2,7 +2,10 @@
 ///
 /// Each is applied by ``ClusterState/apply(_:at:)``: it does its work, or is a no-op *with a
 /// reason*.
-public enum ClusterCommand: Hashable, Sendable {
+///
+/// The enum is `indirect` because its largest case has over 400 bytes, and most have a few dozen.
+/// Every node keeps thousands of commands in its log.
+public indirect enum ClusterCommand: Hashable, Sendable {
     /// A node reports another address; its identity stays.
     case updateNode(NodeID, NodeAddress)
     /// Removes a member, and records a ``Tombstone`` so that it cannot rejoin by itself. Refused if
@@ -31,7 +34,7 @@ public enum ClusterCommand: Hashable, Sendable {
     case endJob(JobID, Job.Status, at: Int64)
     /// Wraps a change that may be proposed more than once, so that it is applied only once. It is
     /// never nested in another `once`.
-    indirect case once(ProposalStamp, ClusterCommand)
+    case once(ProposalStamp, ClusterCommand)
     /// Records the availability zone that a node reports.
     case labelNode(NodeID, zone: String)
     /// Sets the ports at which a node speaks TLS; nil if it has none.
@@ -51,10 +54,10 @@ public enum ClusterCommand: Hashable, Sendable {
     /// process on record is `after`, which is ``Boot/none`` if there is none.
     case admitProcess(NodeProcess, after: Boot)
     /// A change that is made only if the precondition still holds. Guarded commands are not nested.
-    indirect case guarded(Precondition, ClusterCommand)
+    case guarded(Precondition, ClusterCommand)
     /// A change that a client has asked for, with the request's details. It may wrap `guarded`, but
     /// not `once`.
-    indirect case requested(ChangeOrigin, ClusterCommand)
+    case requested(ChangeOrigin, ClusterCommand)
     /// Adds records to the audit, at most ``AuditRecord/batchLimit``. Without any it does nothing.
     case audit([AuditRecord])
     /// Accepts a node that has stopped serving its own cluster in order to join this one. It
