@@ -40,6 +40,16 @@ OUTAGE_SECONDS_MAX = 10
 TIMEOUT = 300
 # The clients share the machine with the nodes, so each writes only four times a second.
 WRITE_PAUSE = 0.25
+RETRY_PAUSE = 0.1
+
+
+class PausingLedger(Ledger):
+    """Pauses after an error, as client libraries do. Dozens of clients that reconnect each
+    millisecond would take half of the machine from the nodes."""
+
+    def note_failure(self, error):
+        super().note_failure(error)
+        time.sleep(RETRY_PAUSE)
 
 
 class Ours(ZonedCluster):
@@ -173,7 +183,7 @@ def freeze_zone(cluster, least_seconds):
     # A client that gets no reply turns to the next server, which must not be frozen too.
     pairs = itertools.zip_longest(zone, cluster.nodes[:-len(zone)])
     servers = [node for pair in pairs for node in pair if node]
-    with writers(servers, Ledger, TIMEOUT, keys.values(), pause=WRITE_PAUSE) as ledgers:
+    with writers(servers, PausingLedger, TIMEOUT, keys.values(), pause=WRITE_PAUSE) as ledgers:
         time.sleep(2)
         report(f"scale: {len(ledgers)} clients write; {len(zone)} nodes are frozen now")
         start = time.time()
