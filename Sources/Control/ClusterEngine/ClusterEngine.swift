@@ -296,7 +296,7 @@ package struct ClusterEngine: Sendable {
         if let now = clock.takeDirty() {
             noteStall(at: now)
             runUntilIdle(at: now)
-            outbox.routes.endTurn(heartbeat: settings.raft.heartbeatInterval, at: now)
+            outbox.routes.endTurn(heartbeat: routeHeartbeat, at: now)
             watchLapse(at: now)
             // The periodic tasks extend the contact, but its return must not wait for them.
             if guide.contact.deadline <= now { watchContact(at: now) }
@@ -328,6 +328,7 @@ package struct ClusterEngine: Sendable {
         watchLease(until: leaseDeadline, at: now)
         watchContact(at: now)
         holder.delays.forget(at: now)
+        if isSlowedDown { updateSlowdown(at: now) }
         measureLinks(at: now)
         reportHealth(at: now)
         reportLoad(at: now)

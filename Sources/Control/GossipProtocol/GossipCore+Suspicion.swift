@@ -110,10 +110,11 @@ extension GossipCore {
     private func newSuspicion(
         of subject: NodeID, by accuser: NodeID, at now: Instant
     ) -> Suspicion {
-        let minimum = GossipFormulae.suspicionMinimum(
+        let usual = GossipFormulae.suspicionMinimum(
             multiplier: settings.suspicionMultiplier, memberCount: memberCount,
             probeInterval: settings.probeInterval,
             stallTolerance: settings.usesLifeguard ? settings.stallTolerance : .zero)
+        let minimum = usual * slowdown
         guard settings.usesLifeguard else {
             return Suspicion(
                 of: subject, by: accuser, minimum: minimum, maximum: minimum,

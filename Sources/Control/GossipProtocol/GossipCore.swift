@@ -180,7 +180,14 @@ public struct GossipCore: Sendable {
         settings.probeInterval = interval
         settings.probeTimeout = timeout
         settings.checkInvariants()
-        timing = GossipTiming(settings)
+        timing = GossipTiming(settings, slowdown: slowdown)
+    }
+
+    /// Probes and rumors are this many times less frequent than the settings say, and new
+    /// suspicions last that much longer. It is for a node that lacks processor time.
+    package var slowdown: Int {
+        get { timing.slowdown }
+        set { timing = GossipTiming(settings, slowdown: newValue) }
     }
 
     /// Sets the list of members, which may or may not include this node. The state of remaining

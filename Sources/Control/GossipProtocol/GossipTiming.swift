@@ -3,6 +3,8 @@ import EmberCluster
 /// The settings' durations in nanoseconds, for the code that runs for every packet. A `Duration`
 /// has 128 bits, and adding one to an ``Instant`` takes a division.
 struct GossipTiming: Sendable {
+    /// The factor by which the times of probes, rumors and suspicions exceed the settings.
+    let slowdown: Int
     let probeInterval: Int64
     let probeTimeout: Int64
     /// The time between two probes while they follow rounds.
@@ -16,11 +18,12 @@ struct GossipTiming: Sendable {
     /// forward the ack. A healthy requester has ended its probe long before that.
     let relayDuration: Int64
 
-    init(_ settings: GossipSettings) {
-        probeInterval = settings.probeInterval.wholeNanoseconds
-        probeTimeout = settings.probeTimeout.wholeNanoseconds
+    init(_ settings: GossipSettings, slowdown: Int = 1) {
+        self.slowdown = slowdown
+        probeInterval = (settings.probeInterval * slowdown).wholeNanoseconds
+        probeTimeout = (settings.probeTimeout * slowdown).wholeNanoseconds
         round = probeInterval * 3 / 2
-        gossipInterval = settings.gossipInterval.wholeNanoseconds
+        gossipInterval = (settings.gossipInterval * slowdown).wholeNanoseconds
         gossipToDead = settings.gossipToDeadDuration.wholeNanoseconds
         nackDelay = probeTimeout * 4 / 5
         relayDuration = probeInterval * 2

@@ -215,16 +215,13 @@ extension ClusterService {
 }
 
 extension ClusterView {
-    /// Up to this many members, each node asks the others itself. A full mesh is cheap then.
-    package static let ownSurveyLimit = 32
-
     /// The node that should answer a client's read which asks all members.
     ///
     /// In a large cluster that is the leader. Otherwise a console behind a load balancer, or a
     /// monitor that polls each node, would make every node keep a stream to every other. A node
     /// answers by itself while it knows of a problem that the leader cannot see.
     package var surveyor: NodeID {
-        guard state.nodes.count > Self.ownSurveyLimit, membership == .member,
+        guard state.isLarge, membership == .member,
             condition.secondLeader == nil, condition.notFormed == nil,
             let leader = leader?.id, health(of: leader) == .alive
         else { return selfID }

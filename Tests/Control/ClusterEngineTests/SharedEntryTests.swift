@@ -62,6 +62,23 @@ import WireCodec
         #expect(try !asksForLongerLease(forming))
     }
 
+    @Test(arguments: [5, 33])
+    func `only a node of a large cluster slows down, and only while it stalls`(count: Int) throws {
+        let cluster = VirtualCluster.bootstrapped(count, seed: 10)
+        var engine = try #require(cluster.nodes[0].engine)
+        func stall(from milliseconds: Int) {
+            let due = cluster.now.advanced(by: .milliseconds(milliseconds))
+            engine.holder.delays.history.expectTurn(by: due)
+            engine.noteStall(at: due.advanced(by: .milliseconds(150)))
+        }
+        stall(from: 0)
+        #expect(!engine.isSlowedDown)
+        stall(from: 1_000)
+        #expect(engine.isSlowedDown == (count == 33))
+        engine.updateSlowdown(at: cluster.now.advanced(by: .seconds(6)))
+        #expect(!engine.isSlowedDown)
+    }
+
     @Test func `the lease stays long after forming if the machines stall`() {
         var settings = ClusterSettings()
         settings.leaseLength = .milliseconds(1_500)

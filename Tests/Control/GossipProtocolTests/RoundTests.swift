@@ -67,6 +67,18 @@ struct RoundTests {
         #expect(independent.longest > 600)
     }
 
+    @Test mutating func `members that are slowed down ping less, and wait longer for a refutation`()
+    {
+        let usual = measure(hasClocks: true)
+        for index in cores.indices { cores[index].slowdown = 3 }
+        #expect(measure(hasClocks: true).count * 5 < usual.count * 2)
+        let silent = cores[0].selfID
+        run(for: .seconds(6), hasClocks: true, silent: silent)
+        #expect(cores.dropFirst().allSatisfy { $0.health(of: silent) == .suspect })
+        run(for: .seconds(10), hasClocks: true, silent: silent)
+        #expect(cores.dropFirst().allSatisfy { $0.health(of: silent) == .dead })
+    }
+
     @Test mutating func `a silent member is dead to all within four seconds`() {
         run(for: .seconds(2), hasClocks: true)
         let silent = cores[0].selfID

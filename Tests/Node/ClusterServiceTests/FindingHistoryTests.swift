@@ -27,6 +27,21 @@ struct FindingHistoryTests {
         #expect(dated.map(\.since) == [ScriptedControl.wallTime])
     }
 
+    @Test(arguments: [RaftView.Role.follower, .observer])
+    func `in a large cluster only the Raft group dates findings`(role: RaftView.Role) async {
+        let control = ScriptedControl(ViewDraft(nodes: 33))
+        let service = ClusterService(control)
+        control.publish {
+            $0.leader = nil
+            $0.raftRole = role
+        }
+        _ = await FindingTracker(service, release: "1.0").track(after: nil)
+        let found = FindingRules(service.view, ClusterSummary(service.view), wallTime: 0)
+            .findings(.noLeader)
+        let dated = control.published.findings.date(found, hasReports: false, at: .max)
+        #expect(dated.map(\.since) == [role == .observer ? .max : ScriptedControl.wallTime])
+    }
+
     @Test func `the engine gets the report only when it has changed`() async {
         let control = ScriptedControl(.three)
         let service = ClusterService(control)

@@ -83,9 +83,9 @@ import Testing
 
     @Test func `in a large cluster, only the leader asks all members`() async throws {
         try await RunningAPI.runPair { first, second in
-            Self.grow(first, second, to: ClusterView.ownSurveyLimit)
+            Self.grow(first, second, to: ClusterState.smallClusterLimit)
             #expect(try await Self.reporters(at: second) == [0, 1])
-            Self.grow(first, second, to: ClusterView.ownSurveyLimit + 1)
+            Self.grow(first, second, to: ClusterState.smallClusterLimit + 1)
             #expect(try await Self.reporters(at: second) == [0])
             let own = try await second.send(.get("/v1/nodes/stats?shard_id=self"))
             #expect(own.text.contains("\(StubCluster.nodeIDs[1])"))
@@ -96,7 +96,7 @@ import Testing
         async throws
     {
         try await RunningAPI.runPair { first, second in
-            Self.grow(first, second, to: ClusterView.ownSurveyLimit + 1)
+            Self.grow(first, second, to: ClusterState.smallClusterLimit + 1)
             // So does a leader that runs an older release.
             first.service.answerNodes(usage: { NodeUsage() }) { _ in
                 ForwardedReply(status: 503, headers: [], body: [])
@@ -110,7 +110,7 @@ import Testing
 
     @Test func `a node does not pass a read on while it doubts the leader`() async throws {
         try await RunningAPI.runPair { _, second in
-            Self.grow(second, to: ClusterView.ownSurveyLimit + 1)
+            Self.grow(second, to: ClusterState.smallClusterLimit + 1)
             let view = second.service.view
             #expect(view.surveyor == StubCluster.nodeIDs[0])
             var split = view

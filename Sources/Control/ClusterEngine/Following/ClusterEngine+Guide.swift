@@ -11,10 +11,9 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// Above this number of nodes, a node outside the Raft group asks only ``searchLimit`` members
-    /// at a time. All nodes search together when the leader fails, and must leave the voters time
-    /// for the election.
-    static let smallClusterLimit = 32
+    /// In a large cluster, a node outside the Raft group asks only so many members at a time. All
+    /// nodes search together when the leader fails, and must leave the voters time for the
+    /// election.
     private static let searchLimit = 3
 
     /// Whether this node is outside the Raft group.
@@ -154,7 +153,7 @@ extension ClusterEngine {
     /// was away learns that.
     mutating func seekLeader(at now: Instant) {
         guard isSeeking(at: now) || isForcedSoleVoter else { return askForConfirmation(at: now) }
-        let isSparing = isObserver && state.nodes.count > Self.smallClusterLimit
+        let isSparing = isObserver && state.isLarge
         let isSlow =
             raft.configuration.isVoter(local.raftID)
             || isSparing && leaseKey == nil && calls.isEmpty

@@ -43,12 +43,12 @@ extension ClusterEngine {
         guard state.slots.assignedCount == 0 || controllers.lease.isRaisedForForming else {
             return false
         }
-        if state.awaitsFounders { return settings.forming.founders.count > Self.smallClusterLimit }
+        if state.awaitsFounders { return settings.forming.founders.count > ClusterState.smallClusterLimit }
         return controllers.jobs.runningIDs.contains { id in
             guard let job = state.jobs[id], case .bootstrap(let manifest) = job.kind else {
                 return false
             }
-            return !job.status.isEnded && manifest.nodes.count > Self.smallClusterLimit
+            return !job.status.isEnded && manifest.nodes.count > ClusterState.smallClusterLimit
         }
     }
 

@@ -64,10 +64,11 @@ extension ClusterEngine {
         //
         // Forming a large cluster is a burst of work that says nothing about its machines. It has a
         // long lease of its own, which must not outlast it.
-        let isForming = state.nodes.count > Self.smallClusterLimit && state.slots.assignedCount == 0
+        let isForming = state.isLarge && state.slots.assignedCount == 0
         if recovery.isComplete, !dataPath.isLoading, state.nodes.count > 1, !isForming {
             holder.delays.stalled(for: length, at: now)
         }
+        updateSlowdown(at: now)
         raft.stalled(for: length, at: now)
         outbox.routes.stalled(for: length)
         controllers.failovers.stalled(for: length)

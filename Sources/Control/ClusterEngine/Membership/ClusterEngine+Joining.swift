@@ -286,7 +286,7 @@ extension ClusterEngine {
     var repeatsSlowly: Bool {
         if state.seal != nil { return calls.isEmpty }
         if raft.lastIndex == .zero { return !local.identity.isFounder && !local.awaitsReadmission }
-        guard isObserver, state.nodes.count > Self.smallClusterLimit, !participant.isPaused,
+        guard isObserver, state.isLarge, !participant.isPaused,
             let shard = state.nodes[local.id]?.shard
         else { return false }
         return !state.slots.hasSlots(shard)

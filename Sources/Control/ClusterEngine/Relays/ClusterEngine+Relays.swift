@@ -11,7 +11,7 @@ import WireCodec
 extension ClusterEngine {
     /// How many members are tried at once in the search for a relay around a broken link. It is
     /// lower in a large cluster, because all nodes search at the same time when the leader stalls.
-    private var relaysPerSearch: Int { state.nodes.count <= 32 ? 5 : 2 }
+    private var relaysPerSearch: Int { state.isLarge ? 2 : 5 }
 
     /// The members that can be relays or be reached through one. After a restart they come from the
     /// log on disk, because catching up may need a relay, and a cluster without a quorum applies
@@ -21,7 +21,7 @@ extension ClusterEngine {
     // MARK: Finding routes
 
     mutating func probeRoutes(at now: Instant) {
-        for probe in outbox.routes.takeProbes(heartbeat: settings.raft.heartbeatInterval, at: now) {
+        for probe in outbox.routes.takeProbes(heartbeat: routeHeartbeat, at: now) {
             guard let node = routableMembers.first(where: { $0.address == probe.address }),
                 node.id != local.id, gossip.report(of: node.id)?.hasEnded != true
             else {
@@ -78,7 +78,7 @@ extension ClusterEngine {
     /// Begins to probe the link to a member that has not answered a gossip datagram. This finds cut
     /// links that no bus request uses, such as those of replication.
     mutating func doubtLink(to node: ClusterNode) {
-        let needsHelpers = gossip.report(of: node.id)?.reachedBy == .helper
+        let needsHelpers = !isSlowedDown && gossip.report(of: node.id)?.reachedBy == .helper
         guard needsHelpers || isImportantPeer(node), gossip.health(of: node.id)?.isPresent == true
         else { return }
         outbox.routes.expectAnswer(from: node.address)
@@ -125,7 +125,10 @@ extension ClusterEngine {
         guard origin.cluster == local.cluster, origin.address != relay.address,
             origin.node != local.id, routableMembers[relay.node] != nil
         else { return }
-        if case .streamPong = message { gossip.memberAnswered(origin.node, through: relay.node) }
+        // In a large cluster, a refutation has so many paths that cut links do not swallow it.
+        if case .streamPong = message, !state.isLarge {
+            gossip.memberAnswered(origin.node, through: relay.node)
+        }
         dispatch(message, from: origin, through: relay.address, at: now)
     }
 
@@ -144,7 +147,7 @@ extension ClusterEngine {
                 if case .streamPong(let number) = message { number } else { nil }
             outbox.routes.answered(
                 by: peer.address, through: relay, sequence: sequence,
-                heartbeat: settings.raft.heartbeatInterval, at: now)
+                heartbeat: routeHeartbeat, at: now)
         case (.request, let relay?):
             guard outbox.routes.asked(by: peer.address, through: relay, at: now) else { return }
             relayBegan(to: peer.node, through: relay, at: now)

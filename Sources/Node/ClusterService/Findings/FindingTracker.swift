@@ -30,13 +30,20 @@ package struct FindingTracker: Sendable {
             published.findings.isNew(published.content.generation) || published.plans.awaitsMember
         {
             await withTaskExecutorPreference(executor) {
-                let rules = rules(for: service.view.lastKnown)
-                published.findings.date(rules.all, hasReports: false, at: rules.wallTime)
+                let found = mayAnswer ? rules(for: service.view.lastKnown).all : []
+                published.findings.date(found, hasReports: false, at: service.wallMilliseconds())
             }
         }
         let report = ownReport()
         guard report != former else { return former }
         return (try? await service.control.call(.setReport(report))) == nil ? nil : report
+    }
+
+    /// Whether this node may be the one that reports the findings. In a large cluster that is the
+    /// leader. If all nodes ran the rules there, each failure would cost each a pass over all.
+    private var mayAnswer: Bool {
+        let view = service.view
+        return !view.state.isLarge || view.raft.role != .observer
     }
 
     /// Sets up the rules that produce findings from this view, without status reports from other
