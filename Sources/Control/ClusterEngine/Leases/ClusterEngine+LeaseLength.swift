@@ -43,7 +43,9 @@ extension ClusterEngine {
         guard state.slots.assignedCount == 0 || controllers.lease.isRaisedForForming else {
             return false
         }
-        if state.awaitsFounders { return settings.forming.founders.count > ClusterState.smallClusterLimit }
+        if state.awaitsFounders {
+            return settings.forming.founders.count > ClusterState.smallClusterLimit
+        }
         return controllers.jobs.runningIDs.contains { id in
             guard let job = state.jobs[id], case .bootstrap(let manifest) = job.kind else {
                 return false
