@@ -161,7 +161,8 @@ public struct GossipCore: Sendable {
     package mutating func tick(at now: Instant, wallClock: Int64?) {
         let deadline = nextDeadline
         guard deadline <= now else { return }
-        let isLate = deadline.after(timing.probeInterval * 2) < now
+        // The stall that begins a slowdown must still count for the probes that are under way.
+        let isLate = deadline.after(timing.probeInterval / Int64(slowdown) * 2) < now
         if isLate, settings.usesLifeguard { recoverFromStall(at: now) }
         advanceProbing(at: now, wallClock: wallClock)
         advanceRelays(at: now)

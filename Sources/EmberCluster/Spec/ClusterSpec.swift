@@ -76,7 +76,7 @@ public struct ClusterSpec: Hashable, Sendable {
     /// an override when setting this spec.
     public var acceptsKeyLoss = false
 
-    /// The valid values of ``shardCount``, up to as many shards as a bootstrap can make.
+    /// The valid values of ``shardCount``. At the limit, a shard has only 16 slots.
     public static let shardCountRange = 1...1_000
     /// The valid ``repairWait`` in milliseconds: a second to a day.
     public static let repairWaitRange: ClosedRange<Int64> = 1_000...86_400_000

@@ -79,6 +79,13 @@ struct RoundTests {
         #expect(cores.dropFirst().allSatisfy { $0.health(of: silent) == .dead })
     }
 
+    @Test mutating func `a member that is slowed down still notices a short stall`() {
+        run(for: .seconds(1), hasClocks: true)
+        cores[0].slowdown = 3
+        cores[0].tick(at: cores[0].nextDeadline.advanced(by: .milliseconds(500)))
+        #expect(cores[0].counters.stalls == 1)
+    }
+
     @Test mutating func `a silent member is dead to all within four seconds`() {
         run(for: .seconds(2), hasClocks: true)
         let silent = cores[0].selfID

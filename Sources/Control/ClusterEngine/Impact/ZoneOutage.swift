@@ -36,7 +36,7 @@ package struct ZoneOutage: Sendable {
 
     /// Nil if the zone has no outage.
     fileprivate init?(of zone: String, _ tally: ZoneTally, in view: ClusterView) {
-        func isMost(_ count: Int) -> Bool { count > 1 && count * 3 > tally.nodeCount * 2 }
+        func isMost(_ count: Int) -> Bool { count > 1 && tally.isMost(count) }
         guard isMost(tally.down.count + tally.recovered.count) else { return nil }
         let now = view.wallMilliseconds
         let wait = view.state.automation.spec?.repairWait ?? .zero
@@ -72,6 +72,8 @@ private struct ZoneTally {
     var down: [NodeID] = []
     /// The last failures of the nodes that are up.
     var recovered: [FailureRecord] = []
+
+    func isMost(_ count: Int) -> Bool { count * 3 > nodeCount * 2 }
 }
 
 extension ClusterView {
@@ -79,6 +81,21 @@ extension ClusterView {
     ///
     /// - Parameter countsSuspects: Whether a node that gossip only suspects counts as down.
     package func zoneOutages(countsSuspects: Bool = false) -> [ZoneOutage] {
+        // If the cluster has nothing but this zone, there is no other place to repair it from.
+        zoneTallies(countsSuspects: countsSuspects)
+            .compactMap { ZoneOutage(of: $0.key, $0.value, in: self) }
+            .filter { hasNodes(outside: $0.zone) }
+    }
+
+    /// The zones that are down now, by name. Unlike an outage, that can be a zone of one node.
+    package var downZones: [String] {
+        zoneTallies(countsSuspects: false)
+            .filter { $1.isMost($1.down.count) && hasNodes(outside: $0) }.map(\.key)
+    }
+
+    private func hasNodes(outside zone: String) -> Bool { state.nodes.contains { $0.zone != zone } }
+
+    private func zoneTallies(countsSuspects: Bool) -> [(key: String, value: ZoneTally)] {
         let granted = state.nodesUnderMaintenance
         var tallies: [String: ZoneTally] = [:]
         for node in state.nodes
@@ -93,10 +110,7 @@ extension ClusterView {
                 tallies[node.zone]?.recovered.append(record)
             }
         }
-        // If the cluster has nothing but this zone, there is no other place to repair it from.
         return tallies.sorted { $0.key < $1.key }
-            .compactMap { ZoneOutage(of: $0.key, $0.value, in: self) }
-            .filter { outage in state.nodes.contains { $0.zone != outage.zone } }
     }
 
     /// For how long a node that is up has been back. An impairment keeps its failure open, so the

@@ -138,12 +138,14 @@ extension FindingRules {
             zone.shards.map(\.id).filter { hasBlocker(code, on: "shard:\($0)") }
         }
         let isWaiting = zone.outage.down.contains { hasBlocker(.waiting, on: "node:\($0)") }
+        let isStopped =
+            plan?.blockers.contains { [.paused, .tooManyDown].contains($0.code) } == true
         let restored = zone.shards.filter { shard in
             !zone.unserved.contains(shard.id) && copyCount(of: shard) > summary.wantedReplicaCount
         }
         let seconds = spec.repairWait.wholeMilliseconds / 1_000
         return [
-            isWaiting && state.isAutomatic(.copies, by: spec)
+            isWaiting && !isStopped && state.isAutomatic(.copies, by: spec)
                 ? "the autopilot uses spares once the nodes have been down for \(seconds) s" : nil,
             fact(blocked(by: .needsNodes), "needs", "need", "a spare, but none is left"),
             copying,

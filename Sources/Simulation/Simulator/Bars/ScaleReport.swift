@@ -53,7 +53,7 @@ package struct ScaleReport: Sendable {
     }
 
     /// - Parameter base: The run of a smaller cluster. Entries may grow with the nodes, and an
-    ///   ordinary node's traffic may double.
+    ///   ordinary node's traffic may double, up to 3 kB a second.
     package func bars(comparedWith base: ScaleReport? = nil) -> [Bar] {
         func bar(
             _ name: String, _ measured: Int64, _ limit: Int64, _ unit: String, _ remark: String
@@ -80,7 +80,7 @@ package struct ScaleReport: Sendable {
                 "messages of an idle node", ordinary.messagesPerMinute, 2 * messages, "a minute",
                 "\(messages) \(size)"),
             bar(
-                "bytes of an idle node", ordinary.bytesPerSecond, 2 * bytes, "a second",
+                "bytes of an idle node", ordinary.bytesPerSecond, min(2 * bytes, 3_000), "a second",
                 "\(bytes) \(size)"),
         ]
     }

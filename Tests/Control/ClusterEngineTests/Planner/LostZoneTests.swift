@@ -154,6 +154,8 @@ import Testing
         var cluster = PlannedCluster("ab", spares: spares, cluster.spec)
         for node in 0..<downCount { cluster.kill(2 + node) }
         #expect(cluster.view.zoneOutages().map(\.zone) == (isLost ? ["c"] : []))
+        let isOnlyNode = size == 1 && downCount == 1
+        #expect(cluster.view.downZones == (isLost || isOnlyNode ? ["c"] : []))
     }
 
     @Test mutating func `one entry counts the members that were up before each failure`() {

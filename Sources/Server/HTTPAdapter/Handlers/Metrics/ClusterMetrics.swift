@@ -79,9 +79,7 @@ enum ClusterMetrics {
             "ember_zone_down", .gauge,
             "1 for each zone in which more than two thirds of the nodes are down without a "
                 + "maintenance window.")
-        for outage in view.zoneOutages() where outage.phase == .down {
-            page.sample(["zone": outage.zone], 1)
-        }
+        for zone in view.downZones { page.sample(["zone": zone], 1) }
         page.family("ember_cluster_impaired_nodes", .gauge, "Impaired members by cause.")
         let impairments = view.impairments
         for cause in Impairment.Cause.allCases {
