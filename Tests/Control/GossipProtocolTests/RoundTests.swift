@@ -73,7 +73,8 @@ struct RoundTests {
         for index in cores.indices { cores[index].slowdown = 3 }
         #expect(measure(hasClocks: true).count * 5 < usual.count * 2)
         let silent = cores[0].selfID
-        run(for: .seconds(6), hasClocks: true, silent: silent)
+        // Otherwise the member would be dead to all by now.
+        run(for: .seconds(4), hasClocks: true, silent: silent)
         #expect(cores.dropFirst().allSatisfy { $0.health(of: silent) == .suspect })
         run(for: .seconds(10), hasClocks: true, silent: silent)
         #expect(cores.dropFirst().allSatisfy { $0.health(of: silent) == .dead })
