@@ -79,7 +79,11 @@ extension ClusterEngine {
     /// links that no bus request uses, such as those of replication.
     mutating func doubtLink(to node: ClusterNode) {
         let needsHelpers = !isSlowedDown && gossip.report(of: node.id)?.reachedBy == .helper
-        guard needsHelpers || isImportantPeer(node), gossip.health(of: node.id)?.isPresent == true
+        // A node with many cut links may go through several rounds of probes before it picks a
+        // helper that reaches the member. So once it needs a relay, each missed probe is a reason.
+        let hasCutLinks = !state.isLarge && outbox.routes.hasRelays
+        guard needsHelpers || hasCutLinks || isImportantPeer(node),
+            gossip.health(of: node.id)?.isPresent == true
         else { return }
         outbox.routes.expectAnswer(from: node.address)
     }
